@@ -6,6 +6,7 @@
 //! its instances must leave the answers of the others.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -18,6 +19,10 @@ use commands::watch::interrupt;
 use hyper::Method;
 use model::{NodeId, Random};
 use serde_json::json;
+use simple_dns::rdata::RData;
+use simple_dns::{Packet, RCODE};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::time::sleep;
 
 use crate::agent::DNS;
@@ -217,7 +222,7 @@ impl Cluster<'_> {
                 are_up &= own.is_some();
                 expected.extend(own.into_iter().flatten());
                 let server = loopback(self.port(client.node) + DNS);
-                answers.push(client::ports(server, "web.service.consul").await.ok());
+                answers.push(ports_in_dns(server, "web.service.consul").await.ok());
             }
             expected.sort_unstable();
             if are_up && answers.iter().all(|answer| answer.as_ref() == Some(&expected)) {
@@ -284,4 +289,21 @@ fn verdict(code: u8, text: String) -> Failure {
     let mut failure = Failure::new(text);
     failure.code = code;
     failure
+}
+
+/// Returns the ports of a name's SRV records in ascending order. It asks over TCP.
+async fn ports_in_dns(server: SocketAddr, name: &str) -> client::Outcome<Vec<u16>> {
+    let (query, mut stream) = (client::query(name)?, TcpStream::connect(server).await?);
+    stream.write_all(&[&(query.len() as u16).to_be_bytes(), &query[..]].concat()).await?;
+    let length = tokio::time::timeout(client::TIMEOUT, stream.read_u16()).await??;
+    let mut response = vec![0; length.into()];
+    stream.read_exact(&mut response).await?;
+    let packet = Packet::parse(&response)?;
+    if !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
+        return Err(format!("{:?}", packet.rcode()).into());
+    }
+    let port = |data: &RData| if let RData::SRV(record) = data { Some(record.port) } else { None };
+    let mut ports = Vec::from_iter(packet.answers.iter().filter_map(|it| port(&it.rdata)));
+    ports.sort_unstable();
+    Ok(ports)
 }

@@ -1,7 +1,6 @@
 //! Clients of an agent's HTTP API and of its DNS, for the commands of this program.
 
 use std::error::Error;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,14 +8,11 @@ use hyper::{Method, Request, Version};
 use net::http::Client;
 use node::tls::{Credentials, Stream, Tls};
 use serde_json::Value;
-use simple_dns::rdata::RData;
-use simple_dns::{CLASS, Name, Packet, Question, RCODE, TYPE};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use simple_dns::{CLASS, Name, Packet, Question, TYPE};
 use tokio::time::timeout;
 
 /// The time limit of a request. It is longer than any pause that `chaos` injects.
-const TIMEOUT: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The time limit of a new connection, which allows for one lost SYN.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -24,7 +20,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The largest response in bytes: a million instances of 1 KiB.
 const MAX_RESPONSE: usize = 1 << 30;
 
-type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
+pub type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// A client of one agent. It connects again after a failure.
 pub struct Api {
@@ -114,20 +110,4 @@ pub fn query(name: &str) -> Result<Vec<u8>, String> {
     let mut packet = Packet::new_query(1);
     packet.questions.push(Question::new(name, TYPE::SRV.into(), CLASS::IN.into(), false));
     packet.build_bytes_vec().map_err(|error| error.to_string())
-}
-
-/// Returns the ports of a name's SRV records in ascending order. It asks over TCP.
-pub async fn ports(server: SocketAddr, name: &str) -> Outcome<Vec<u16>> {
-    let (query, mut stream) = (query(name)?, TcpStream::connect(server).await?);
-    stream.write_all(&[&(query.len() as u16).to_be_bytes(), &query[..]].concat()).await?;
-    let mut response = vec![0; timeout(TIMEOUT, stream.read_u16()).await??.into()];
-    stream.read_exact(&mut response).await?;
-    let packet = Packet::parse(&response)?;
-    if !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
-        return Err(format!("{:?}", packet.rcode()).into());
-    }
-    let port = |data: &RData| if let RData::SRV(record) = data { Some(record.port) } else { None };
-    let mut ports = Vec::from_iter(packet.answers.iter().filter_map(|it| port(&it.rdata)));
-    ports.sort_unstable();
-    Ok(ports)
 }

@@ -15,7 +15,9 @@ use commands::report::Format;
 
 pub use bench::Bench;
 pub use connection::{Connection, fail};
-pub use up::{LocalBigtable, Up};
+#[cfg(feature = "lab")]
+pub use up::LocalBigtable;
+pub use up::Up;
 
 #[derive(Subcommand)]
 pub enum ClientCommand {

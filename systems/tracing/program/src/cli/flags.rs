@@ -65,6 +65,7 @@ impl Endpoint {
 
 impl Keys {
     /// Returns the keys of a command that has no flags for them.
+    #[cfg(feature = "lab")]
     pub fn from_environment() -> Keys {
         Keys { token_file: std::env::var_os(TOKEN_VARIABLE).map(PathBuf::from), ..Keys::default() }
     }
