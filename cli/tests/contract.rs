@@ -115,8 +115,8 @@ fn every_command_has_the_common_flags() {
     for system in systems() {
         let machine = Machine::new(system);
         let overview = machine.run("", "-h", 0);
-        let rows = overview.lines().skip_while(|line| *line != "Commands:").skip(1);
-        let names = rows.map_while(|row| row.split_whitespace().next());
+        let (_, rows) = overview.split_once("\nCommands:\n").expect(&overview);
+        let names = rows.lines().map_while(|row| row.split_whitespace().next());
         for name in names.filter(|name| *name != "help") {
             let help = machine.run("", &format!("{name} -h"), 0);
             let has = |flag: &str| help.contains(&format!(" --{flag} "));

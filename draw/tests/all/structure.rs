@@ -301,7 +301,9 @@ fn a_page_contains_its_runs_and_fetches_nothing() {
     let text = |index: &serde_json::Value| {
         all["strings"][index.as_u64().expect("an index") as usize].as_str().expect("a text")
     };
-    for (trace, run) in traces.iter().zip(all["runs"].as_array().expect("a list")) {
+    let drawn = all["runs"].as_array().expect("a list");
+    assert_eq!(drawn.len(), traces.len());
+    for (trace, run) in traces.iter().zip(drawn) {
         let length = |name: &str| run[name].as_array().expect("a column").len();
         for name in ["at", "lane", "kind", "text", "message", "term"] {
             assert_eq!(length(name), trace.events.len(), "{name}");

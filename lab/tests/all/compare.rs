@@ -37,6 +37,8 @@ fn a_comparison_shows_when_detectors_suspect_a_node() {
             assert_eq!(row.partition.map(|side| side.percent()), [Some(100.0); 2], "{row:?}");
         }
     }
+    let mut strong = detectors.rows.iter().filter(|row| row.detection.is_some());
+    assert!(strong.any(|row| row.violations.is_empty()), "{detectors}");
     let transactions = compare("commit", 3).expect("The family can be compared.");
     assert!(transactions.rows.iter().all(|row| row.messages > 0.0), "{transactions}");
 }

@@ -76,5 +76,5 @@ if grep -q 4294967295 /proc/self/uid_map; then
     await rpcinfo -u 127.0.0.1 536870913 1
     expect '^4$' "$synod" example add 4 --binder 127.0.0.1:111
 else
-    echo "skipped: the comparison with rpcbind needs root"
+    echo "SKIPPED: calls of another user, and the comparison with rpcbind, need root"
 fi

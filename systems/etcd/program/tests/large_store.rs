@@ -69,13 +69,18 @@ async fn many_huge_ranges_at_once_need_bounded_memory() {
         let (mut client, all) = (client.clone(), Some(GetOptions::new().with_prefix()));
         tokio::spawn(async move { client.get("key", all).await.map(|range| range.kvs().len()) })
     };
+    let mut served = 0;
     for read in (0..256).map(read).collect::<Vec<_>>() {
         match read.await.unwrap() {
-            Ok(pairs) => assert_eq!(pairs, 64),
+            Ok(pairs) => {
+                assert_eq!(pairs, 64);
+                served += 1;
+            }
             // A slow machine may not send that much in time.
             Err(error) => assert!(error.to_string().contains("Timeout"), "{error}"),
         }
     }
+    assert!(served > 0, "Every range has timed out.");
     let status = fs::read_to_string(format!("/proc/{}/status", cluster.pids()[&0])).unwrap();
     let peak = status.split("VmHWM:").nth(1).and_then(|rest| rest.split_whitespace().next());
     let peak: u64 = peak.unwrap().parse().unwrap();

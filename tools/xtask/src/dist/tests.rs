@@ -68,7 +68,7 @@ fn the_archive_has_the_layout_of_usr_local() {
 #[test]
 fn the_package_names_its_libraries_and_keeps_a_node_on_this_machine() {
     if find_program("dpkg-shlibdeps").is_err() {
-        return eprintln!("This machine cannot build Debian packages.");
+        return eprintln!("SKIPPED: building a Debian package needs dpkg-dev");
     }
     let folder = programs_of_one_commit();
     let content = Content::collect(folder.path(), String::new()).unwrap();

@@ -56,6 +56,7 @@ fn contents(volume: &str) -> BTreeSet<&str> {
 
 #[test]
 fn a_second_repair_of_a_conflict_destroys_nothing_that_the_first_has_kept() {
+    let mut compared = 0;
     let cases = Vec::from_iter(CASES.iter().map(|case| [[case[0], case[1]]]));
     let repairs = Vec::from_iter((0..2).flat_map(|place| CHOICES.map(|keep| (place, keep))));
     for rounds in cases.iter().map(|it| &it[..]).chain(DIRECTORIES) {
@@ -69,9 +70,11 @@ fn a_second_repair_of_a_conflict_destroys_nothing_that_the_first_has_kept() {
                 if first == second {
                     assert_eq!(both, alone, "{story}");
                 }
+                compared += 1;
             }
         }
     }
+    assert!(compared > 0, "Every repair is refused.");
 }
 
 #[test]

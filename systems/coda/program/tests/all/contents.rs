@@ -82,6 +82,9 @@ fn a_program_loses_its_privileges_when_its_file_changes() {
     }
     let site = Site::new(1);
     let _mount = site.mount("a", &[]);
+    if site.shell("id -u") != "0" {
+        eprintln!("SKIPPED: capabilities need root, so only the mode is tested");
+    }
     // Only root can give capabilities, and it must give up its right to keep the bits.
     let changes = r#"cd a; test $(id -u) != 0 || as='setpriv --bounding-set=-fsetid'
         for change in 'echo x >> f' 'truncate -s 1 f' ': > f' "chown $(id -u) f" 'cat f'; do

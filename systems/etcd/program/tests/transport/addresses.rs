@@ -10,6 +10,9 @@ fn has_ipv6() -> bool {
 
 #[test]
 fn the_address_of_all_interfaces_includes_both_families() {
+    if !has_ipv6() {
+        eprintln!("SKIPPED: this machine has no IPv6, so only IPv4 is tested");
+    }
     let machine = Machine::new();
     let own = if has_ipv6() { ",http://[::1]:@2" } else { "" };
     let _node = machine.serve(&format!(
@@ -34,6 +37,9 @@ fn a_name_in_a_listen_url_stands_for_its_own_addresses() {
 /// Nobody listens at the first URL of `b`, and at only the last address of `localhost`.
 #[test]
 fn every_url_and_every_address_of_a_member_is_tried() {
+    if !has_ipv6() {
+        eprintln!("SKIPPED: this machine has no IPv6, so localhost has only one address");
+    }
     let machine = Machine::new();
     let last = if has_ipv6() { "[::1]" } else { "127.0.0.1" };
     let (a, b) = ("http://localhost:@2", "http://127.0.0.1:@3,http://127.0.0.1:@4");

@@ -48,11 +48,14 @@ fn passwords_locks_and_replays_hold_on_every_node_and_survive_kills() {
     site.run(1, "unlock alice").unwrap();
     assert!(site.log_in(leader.node, "alice", new).is_ok());
 
+    let mut searched = 0;
     for file in fs::read_dir(site.0.node_data(0)).unwrap() {
         let bytes = fs::read(file.unwrap().path()).unwrap_or_default();
         let used = bytes.chunks(4096).take(64).flatten().copied().collect::<Vec<u8>>();
         assert!(!used.windows(16).any(|it| it == old.bytes() || it == new.bytes()));
+        searched += used.len();
     }
+    assert!(searched > 0, "No file of the node can be read.");
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Jobs that are refused, fail or are killed on this machine.
 
 use std::os::unix::fs::MetadataExt;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use gfs_client::{Client, Config, CreateOptions};
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::{Folder, start_gfs, wait_for_end};
 
@@ -95,14 +96,14 @@ fn a_silent_program_is_killed_with_its_children() {
 
 #[test]
 fn programs_end_with_their_worker() {
-    for (signal, code) in [("-INT", Some(1)), ("-TERM", Some(1)), ("-KILL", None)] {
+    for (signal, code) in [(Signal::INT, Some(1)), (Signal::TERM, Some(1)), (Signal::KILL, None)] {
         let folder = folder();
         let words = format!("run|-input|in|-output|out|-mapper|{HANGS}");
         let mut run = folder.command(&words).spawn().unwrap();
         let pid = folder.pid("in/_pid");
         let scratch = folder.path("tmp").join(&folder.list("tmp")[0]);
         assert_eq!(scratch.metadata().unwrap().mode() & 0o777, 0o700);
-        Command::new("kill").args([signal, &run.id().to_string()]).status().unwrap();
+        kill_process(Pid::from_child(&run), signal).unwrap();
         assert_eq!(run.wait().unwrap().code(), code);
         wait_for_end(pid);
         assert!(!folder.path("out").exists());

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use model::Random;
+use rustix::process::{Pid, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 use testkit::Cluster;
@@ -118,10 +119,10 @@ pub fn result(command: &mut Command) -> Value {
 
 /// Waits until a process has ended. It may stay a zombie, where nothing collects orphans.
 pub fn wait_for_end(pid: u32) {
-    let state =
-        || Command::new("ps").args(["-o", "stat=", "-p", &pid.to_string()]).output().unwrap();
+    let process = Pid::from_raw(pid as i32).unwrap();
     wait_for("the end of a process", || {
-        matches!(state().stdout.trim_ascii().first(), None | Some(b'Z')).then_some(())
+        let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+        (status.contains("State:\tZ") || test_kill_process(process).is_err()).then_some(())
     });
 }
 

@@ -9,6 +9,9 @@ use testkit::wait_for;
 
 use crate::agent::{Agent, store};
 
+/// How often a test begins anew because an overloaded store has left an outcome open.
+const ATTEMPTS: usize = 20;
+
 impl Agent {
     /// Sends a request until the store has answered it, and returns the status and the JSON.
     fn ask(&self, line: &str, body: impl ToString) -> (u16, Value) {
@@ -188,9 +191,11 @@ fn the_largest_transactions_fit_into_a_commit_of_the_store() {
 
 #[test]
 fn of_two_large_transactions_that_create_the_same_key_one_has_no_effect() {
+    const ROUNDS: usize = 8;
     let store = store();
     let agents = ["a", "b"].map(|name| Agent::start(&store, name, ""));
-    for round in 0..8 {
+    let mut decided = 0;
+    for round in 0..ROUNDS + ATTEMPTS {
         let steps = |side: usize| {
             let own = (0..126).map(|key| ("set", format!("{round}/{side}/{key}")));
             // The deletion takes two writes, so the commit needs nested transactions.
@@ -208,7 +213,12 @@ fn of_two_large_transactions_that_create_the_same_key_one_has_no_effect() {
         statuses.sort_unstable();
         assert_eq!(statuses, ["200", "409"], "{answers:?}");
         assert_eq!(agents[0].get(&format!("kv/{round}/?keys")).as_array().unwrap().len(), 127);
+        decided += 1;
+        if decided == ROUNDS {
+            return;
+        }
     }
+    panic!("The store has answered in only {decided} rounds.");
 }
 
 #[test]
@@ -216,30 +226,37 @@ fn a_write_with_a_large_tree_succeeds_while_others_keep_deleting() {
     let store = store();
     let [agent, other] = ["a", "b"].map(|name| Agent::start(&store, name, ""));
     let step = |verb: &str, key: &str| json!({ "KV": { "Verb": verb, "Key": key } });
-    for part in 0..10 {
-        let steps = (0..100).map(|key| step("set", &format!("app/{part}{key:02}")));
-        assert_eq!(agent.ask("PUT txn", Value::from_iter(steps)).0, 200);
+    // Each attempt has its own tree, because an earlier one may still commit.
+    for attempt in 0..ATTEMPTS {
+        let tree = format!("app{attempt}/");
+        for part in 0..10 {
+            let steps = (0..100).map(|key| step("set", &format!("{tree}{part}{key:02}")));
+            assert_eq!(agent.ask("PUT txn", Value::from_iter(steps)).0, 200);
+        }
+        let [first, second] = ["000", "001"].map(|key| format!("{tree}{key}"));
+        let steps = [step("delete", &first), step("get-tree", &tree), step("delete", &second)];
+        let stream = agent.begin_transaction(&json!(steps));
+        stream.set_nonblocking(true).unwrap();
+        // Deletions are always in flight, so some land between the read and the commit.
+        let delete = || other.begin_transaction(&json!([step("delete-tree", "other/")]));
+        let mut deletions = VecDeque::from_iter((0..4).map(|_| delete()));
+        while stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+            std::io::read_to_string(deletions.pop_front().unwrap()).unwrap();
+            deletions.push_back(delete());
+        }
+        stream.set_nonblocking(false).unwrap();
+        let answer = std::io::read_to_string(stream).unwrap();
+        if answer.contains("has not answered") {
+            continue; // An overloaded store leaves the outcome open.
+        }
+        assert_eq!(&answer[9..12], "200", "{answer}");
+        let (_, body) = answer.split_once("\r\n\r\n").unwrap();
+        let results = serde_json::from_str::<Value>(body).unwrap()["Results"].take();
+        assert_eq!(results.as_array().unwrap().len(), 999);
+        assert_eq!(results[0]["KV"]["Key"], second);
+        return;
     }
-    let steps = [step("delete", "app/000"), step("get-tree", "app/"), step("delete", "app/001")];
-    let stream = agent.begin_transaction(&json!(steps));
-    stream.set_nonblocking(true).unwrap();
-    // Deletions are always in flight, so some land between the read and the commit.
-    let delete = || other.begin_transaction(&json!([step("delete-tree", "other/")]));
-    let mut deletions = VecDeque::from_iter((0..4).map(|_| delete()));
-    while stream.peek(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
-        std::io::read_to_string(deletions.pop_front().unwrap()).unwrap();
-        deletions.push_back(delete());
-    }
-    stream.set_nonblocking(false).unwrap();
-    let answer = std::io::read_to_string(stream).unwrap();
-    if answer.contains("has not answered") {
-        return; // An overloaded store leaves the outcome open.
-    }
-    assert_eq!(&answer[9..12], "200", "{answer}");
-    let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-    let results = serde_json::from_str::<Value>(body).unwrap()["Results"].take();
-    assert_eq!(results.as_array().unwrap().len(), 999);
-    assert_eq!(results[0]["KV"]["Key"], "app/001");
+    panic!("The store never answers in time.");
 }
 
 /// Returns the node `a` once the store has confirmed it, and so both agents agree.

@@ -149,25 +149,33 @@ fn no_default_ends_a_long_poll_or_a_quiet_stream() {
     }
 }
 
+/// The factors by which a test stretches its timeout, until the machine is fast enough for it.
+const SLOWDOWNS: [u32; 4] = [1, 4, 16, 64];
+
 #[tokio::test]
 async fn the_timeout_begins_at_the_end_of_an_upload() {
-    let timeout = Duration::from_millis(200);
-    let instance = Instance::new();
-    let mut settings = settings(Protocol::Http);
-    settings.policy.timeout = timeout;
-    let proxy = Proxy::new(settings, &[instance.address]);
-    let mut since = Instant::now();
-    let mut client = proxy.send(&format!("{UPLOAD}1\r\n$\r\n")).await;
-    let mut server = instance.accept().await;
-    // On a busy machine, the connection alone may use up the time.
-    if server.reaches(b'$').await {
-        // A later request times out while the upload pauses.
-        assert_has(&proxy.refusal(GET).await, &["504"]);
-        since = Instant::now();
-        client.send("0\r\n\r\n").await;
+    for timeout in SLOWDOWNS.map(|factor| Duration::from_millis(200) * factor) {
+        let instance = Instance::new();
+        let mut settings = settings(Protocol::Http);
+        settings.policy.timeout = timeout;
+        let proxy = Proxy::new(settings, &[instance.address]);
+        let began = Instant::now();
+        let mut client = proxy.send(&format!("{UPLOAD}1\r\n$\r\n")).await;
+        let mut server = instance.accept().await;
+        if server.reaches(b'$').await {
+            // A later request times out while the upload pauses.
+            assert_has(&proxy.refusal(GET).await, &["504"]);
+            let ended = Instant::now();
+            client.send("0\r\n\r\n").await;
+            assert_has(&client.until(".\n").await, &["504"]);
+            assert!(ended.elapsed() >= timeout);
+            return;
+        }
+        // On a busy machine, the connection alone may use up the time.
+        assert_has(&client.until(".\n").await, &["504"]);
+        assert!(began.elapsed() >= timeout);
     }
-    assert_has(&client.until(".\n").await, &["504"]);
-    assert!(since.elapsed() >= timeout);
+    panic!("No upload reaches the instance.");
 }
 
 #[tokio::test]
@@ -194,32 +202,38 @@ async fn an_instance_that_does_not_read_an_upload_times_out() {
 
 #[tokio::test]
 async fn a_call_is_idle_only_while_both_directions_stand_still() {
-    let idle = Duration::from_millis(400);
-    let instance = Instance::new();
-    let mut settings = settings(Protocol::Http);
-    settings.idle_timeout = idle;
-    let proxy = Proxy::new(settings, &[instance.address]);
-    let mut moved = Instant::now();
-    let mut client = proxy.send(UPLOAD).await;
-    let mut server = instance.accept().await;
-    // On a busy machine, the test itself may stand still until the proxy ends the call.
-    let upload = async {
-        server.reaches(b'\n').await;
-        _ = server.0.write_all(STREAM.as_bytes()).await;
-        sleep(idle / 2).await;
-        let sent = Instant::now();
-        _ = client.0.write_all(b"1\r\n$\r\n").await;
-        if server.reaches(b'$').await && moved.elapsed() < idle {
-            moved = sent;
+    for idle in SLOWDOWNS.map(|factor| Duration::from_millis(400) * factor) {
+        let instance = Instance::new();
+        let mut settings = settings(Protocol::Http);
+        settings.idle_timeout = idle;
+        let proxy = Proxy::new(settings, &[instance.address]);
+        let began = Instant::now();
+        let mut moved = began;
+        let mut client = proxy.send(UPLOAD).await;
+        let mut server = instance.accept().await;
+        // On a busy machine, the test itself may stand still until the proxy ends the call.
+        let upload = async {
+            server.reaches(b'\n').await;
+            _ = server.0.write_all(STREAM.as_bytes()).await;
+            sleep(idle / 2).await;
+            let sent = Instant::now();
+            _ = client.0.write_all(b"1\r\n$\r\n").await;
+            if server.reaches(b'$').await && moved.elapsed() < idle {
+                moved = sent;
+            }
+            pending::<()>().await;
+        };
+        tokio::select! {
+            () = upload => {}
+            () = proxy.wait_until_idle() => {}
         }
-        pending::<()>().await;
-    };
-    tokio::select! {
-        () = upload => {}
-        () = proxy.wait_until_idle() => {}
+        assert!(moved.elapsed() >= idle);
+        if moved > began {
+            assert_has(&proxy.refusal(UPLOAD).await, &["408", "stood still"]);
+            return;
+        }
     }
-    assert!(moved.elapsed() >= idle);
-    assert_has(&proxy.refusal(UPLOAD).await, &["408", "stood still"]);
+    panic!("No upload moves while its response stands still.");
 }
 
 #[tokio::test]

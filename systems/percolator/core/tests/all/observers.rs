@@ -107,6 +107,7 @@ fn late_requests_of_a_registration_do_not_undo_a_removal() {
         assert_eq!(drain(&mut bigtable), 1);
         bigtable.run(Removal::new("copy").unwrap()).unwrap();
         run_until(&mut bigtable, Registration::new(observer()), calls);
+        assert!(late.iter().any(|it| it.purpose == Purpose::Register));
         for operation in late.iter().filter(|it| it.purpose == Purpose::Register) {
             bigtable.execute(operation).unwrap();
         }

@@ -94,11 +94,12 @@ fn a_late_clean_up_of_a_restored_lock_spares_a_new_one() {
     let mut target = with_unfinished("t/b/x=old t/c/x=old", 2);
     let transaction = begin(&mut target, "t/a/x=new t/c/x=new");
     let reading = Reading::new(Query::rows("t", ByteRange::default()), target.timestamp());
-    let (clean_up, _) = run_until(&mut target, reading, usize::MAX);
+    let (mut clean_up, _) = run_until(&mut target, reading, usize::MAX);
     let (sent, _) = run_until(&mut target, Commit::new(transaction), COMMITTED);
     assert_eq!(sent.last().unwrap().purpose, Purpose::CommitPrimary);
-    for late in clean_up.iter().filter(|it| matches!(it.request, Request::CheckAndMutateRow { .. }))
-    {
+    clean_up.retain(|it| matches!(it.request, Request::CheckAndMutateRow { .. }));
+    assert!(!clean_up.is_empty());
+    for late in &clean_up {
         target.tables.execute(&late.request, 0).unwrap();
     }
     assert_eq!(read(&mut target), "t/a/x=new t/c/x=new");

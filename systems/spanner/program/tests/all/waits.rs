@@ -12,11 +12,13 @@ fn wait_for_waits(cluster: &Cluster, count: u64) {
 }
 
 /// Expects 57014, or 40003 if the disk has taken longer for the abort than a client waits.
+/// Returns whether it was 57014.
 #[track_caller]
-fn expect_cancellation(client: &mut Client, began: Instant) {
+fn expect_cancellation(client: &mut Client, began: Instant) -> bool {
     let end = client.responses();
     let is_late = began.elapsed() >= Duration::from_secs(3);
     assert!(end.contains("E:57014") || (is_late && end.contains("E:40003")), "{end}");
+    end.contains("E:57014")
 }
 
 #[test]
@@ -31,16 +33,18 @@ fn a_commit_that_waits_ends_with_a_timeout_a_cancel_or_its_client() {
         |it| it.query("BEGIN; INSERT INTO t VALUES (1); COMMIT"),
         |it| it.extended("INSERT INTO t VALUES (1)").send(b'H', "").send(b'S', ""),
     ];
+    let mut has_cancelled = false;
+    let mut has_timed_out = false;
     for commit in commits {
         let mut client = Client::new(&address);
         commit(&mut client).flush();
         wait_for_waits(&cluster, 1);
         let began = Instant::now();
         cancel(&address, client.key.unwrap());
-        expect_cancellation(&mut client, began);
+        has_cancelled |= expect_cancellation(&mut client, began);
 
         assert_eq!(client.query("SET statement_timeout = 100").responses(), "C:SET Z:I");
-        expect_cancellation(commit(&mut client), Instant::now());
+        has_timed_out |= expect_cancellation(commit(&mut client), Instant::now());
         wait_for_waits(&cluster, 0);
 
         let mut leaving = Client::new(&address);
@@ -49,6 +53,7 @@ fn a_commit_that_waits_ends_with_a_timeout_a_cancel_or_its_client() {
         drop(leaving);
         wait_for_waits(&cluster, 0);
     }
+    assert!(has_cancelled && has_timed_out, "No abort is confirmed in time.");
     assert_eq!(holder.rows("ROLLBACK; SELECT count(*) FROM t"), "0");
 }
 

@@ -84,13 +84,14 @@ fn mntr_counts_the_start_and_checkpoints() {
     let mut client = Client::new(&cluster.endpoint(0));
     let text = mntr();
     assert!(text.contains("zk_cnt_dbinittime\t1\n") && text.contains("zk_cnt_snapshottime\t0\n"));
-    if cluster.data().metadata().unwrap().created().is_ok() {
-        client.create("/a", b"", 0).unwrap();
-        eventually(|| {
-            client.set("/a", &vec![0; 50_000]).unwrap();
-            (!mntr().contains("zk_cnt_snapshottime\t0\n")).then_some(())
-        });
+    if cluster.data().metadata().unwrap().created().is_err() {
+        return eprintln!("SKIPPED: timing a snapshot needs a file system with creation times");
     }
+    client.create("/a", b"", 0).unwrap();
+    eventually(|| {
+        client.set("/a", &vec![0; 50_000]).unwrap();
+        (!mntr().contains("zk_cnt_snapshottime\t0\n")).then_some(())
+    });
 }
 
 /// Waits until each of these metrics of a server has reached a value.

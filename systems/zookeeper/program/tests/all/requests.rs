@@ -95,23 +95,31 @@ fn a_path_that_is_not_utf8_is_invalid_like_any_other() {
 
 #[test]
 fn a_silent_session_expires_after_its_timeout() {
-    let cluster = cluster(3, &["--min-session-timeout=2000"]);
-    let mut watcher = Client::new(&cluster.endpoint(1));
-    watcher.call(op::ADD_WATCH, |it| it.text("/").int(1)).unwrap();
-    let mut last_request = Instant::now();
-    let mut silent = Client::resume(&cluster.endpoint(0), &new_session(1));
-    let sent = Instant::now();
-    silent.send(op::CREATE, |it| it.text("/lock").buffer(None).acl(&[Acl::OPEN]).int(EPHEMERAL));
-    // On a busy machine, the node may close the silent connection before this request.
-    if silent.frame().is_some_and(|response| response.ends_with(b"/lock")) {
-        last_request = sent;
-        while watcher.events.len() < 2 {
-            watcher.next();
+    for millis in [2_000, 6_000, 18_000] {
+        let cluster = cluster(3, &[format!("--min-session-timeout={millis}").as_str()]);
+        let mut watcher = Client::new(&cluster.endpoint(1));
+        watcher.call(op::ADD_WATCH, |it| it.text("/").int(1)).unwrap();
+        let began = Instant::now();
+        let mut silent = Client::resume(&cluster.endpoint(0), &new_session(1));
+        let sent = Instant::now();
+        silent
+            .send(op::CREATE, |it| it.text("/lock").buffer(None).acl(&[Acl::OPEN]).int(EPHEMERAL));
+        if silent.frame().is_some_and(|response| response.ends_with(b"/lock")) {
+            while watcher.events.len() < 2 {
+                watcher.next();
+            }
+            assert_eq!(watcher.events[1], (DELETED, "/lock".into()));
+            assert_eq!(
+                Client::resume(&cluster.endpoint(2), &silent.handshake).handshake.session,
+                0
+            );
+            assert!(sent.elapsed().as_millis() >= millis);
+            return;
         }
-        assert_eq!(watcher.events[1], (DELETED, "/lock".into()));
-        assert_eq!(Client::resume(&cluster.endpoint(2), &silent.handshake).handshake.session, 0);
+        // On a busy machine, the node may close the silent connection before its request.
+        assert!(began.elapsed().as_millis() >= millis);
     }
-    assert!(last_request.elapsed().as_millis() >= 2000);
+    panic!("No session outlasts its first request.");
 }
 
 #[test]

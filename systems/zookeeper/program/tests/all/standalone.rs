@@ -220,7 +220,7 @@ fn its_peer_port_refuses_another_user() {
     let peers = format!("127.0.0.1:{}", machine.port + 1);
     machine.run(&mut Command::new(PROGRAM), &format!("backup own --from={peers}")).unwrap();
     if !cfg!(target_os = "linux") || !rustix::process::geteuid().is_root() {
-        return eprintln!("The rest is skipped: it needs root on Linux, to become another user.");
+        return eprintln!("SKIPPED: becoming another user needs root on Linux");
     }
     // That user may be unable to enter the directory of the build.
     machine.run(Command::new("cp").arg(PROGRAM), "program").unwrap();

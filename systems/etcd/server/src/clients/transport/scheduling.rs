@@ -60,7 +60,7 @@ mod tests {
         for first in [SCHED_OTHER, SCHED_BATCH] {
             set_policy(first);
             if policy() != first {
-                return; // Some sandboxes allow no change.
+                return eprintln!("SKIPPED: this machine allows no change of scheduling policy");
             }
             let mut scheduling = Scheduling::new();
             let policies = [3, 20, 3, 1].map(|responses| {

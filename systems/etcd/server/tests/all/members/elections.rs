@@ -30,6 +30,11 @@ async fn watch(channel: Channel) -> Result<Streaming<WatchResponse>, Status> {
 
 #[test]
 fn a_watch_outlasts_a_short_election_but_not_a_long_one() {
+    assert!((0..20).any(|_| watch_through_elections()), "No watch outlasts an election.");
+}
+
+/// Returns whether both watches have outlasted the first election. They must if it was short.
+fn watch_through_elections() -> bool {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let members = [addresses(), addresses(), addresses()];
     let mut nodes = Vec::from(found(&members, data.path()));
@@ -55,7 +60,9 @@ fn a_watch_outlasts_a_short_election_but_not_a_long_one() {
     let other = other.join().expect("The node starts.");
     let had_leader_again = Instant::now();
     survivor.put(&runtime, "key");
-    match runtime.block_on(old.message()) {
+    let next = runtime.block_on(old.message());
+    let have_outlasted = new.is_ok() && next.is_ok();
+    match next {
         Ok(event) => assert_eq!(event.map(|response| response.events.len()), Some(1)),
         Err(end) => {
             assert!(had_leader.elapsed() >= PATIENCE, "{end}");
@@ -69,4 +76,5 @@ fn a_watch_outlasts_a_short_election_but_not_a_long_one() {
     assert!(had_leader_again.elapsed() >= PATIENCE);
     assert_eq!(runtime.block_on(watch(channel)).expect_err("It is refused.").message(), NO_LEADER);
     survivor.stop().expect("The node stops without an error.");
+    have_outlasted
 }

@@ -115,14 +115,20 @@ fn the_last_member_that_takes_chunks_is_not_removed() {
 
 #[test]
 fn acknowledged_records_survive_crashes_full_disks_and_flipped_bits() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut chaos = Command::new(PROGRAM);
-    chaos.args(["chaos", "--seed=1"]).current_dir(&folder).env_remove("HADOOP_USER_NAME");
-    let output = chaos.output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    let history = fs::read_to_string(folder.path().join("synod-history.jsonl")).unwrap();
-    // A bit flips only while a chunk has three replicas, which a slow machine need not reach.
-    for event in ["crash n", "is full", r#""value":true"#] {
-        assert!(history.contains(event), "the history has no {event}");
+    // A bit flips only while a chunk has three replicas, which a slow run need not reach.
+    for _ in 0..5 {
+        let folder = tempfile::tempdir().unwrap();
+        let mut chaos = Command::new(PROGRAM);
+        chaos.args(["chaos", "--seed=1"]).current_dir(&folder).env_remove("HADOOP_USER_NAME");
+        let output = chaos.output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let history = fs::read_to_string(folder.path().join("synod-history.jsonl")).unwrap();
+        for event in ["crash n", "is full", r#""value":true"#] {
+            assert!(history.contains(event), "the history has no {event}");
+        }
+        if history.contains("a bit flips") {
+            return;
+        }
     }
+    panic!("No run flips a bit.");
 }
