@@ -3,11 +3,13 @@
 catalog.py SYNOD_PORT POSTGRES_PORT
 
 A call with NULLs must have PostgreSQL's type, or be refused with 0A000. So an overload that Synod
-lacks neither counts as a mistake of the user, nor resolves to another one.
+lacks neither counts as a mistake of the user, nor resolves to another one. floors.txt bounds
+the refusals.
 """
 
 import sys
 
+import floors
 from responses import connect
 
 POLYMORPHIC = {"any": "int4", "anyelement": "int4", "anycompatible": "int4", "anynonarray": "int4"}
@@ -43,12 +45,15 @@ def main(own_port, peer_port):
         if found not in (expected, "0A000") and isinstance(expected, int):
             print(f"{text}: Synod {found}, PostgreSQL {expected}")
             wrong += 1
+    shown = 0
     for (name,) in peer.execute("SELECT name FROM pg_settings").fetchall():
-        if own.pgconn.exec_(f"SHOW {name}".encode()).error_field(ord("C")) not in (None, b"0A000"):
+        code = own.pgconn.exec_(f"SHOW {name}".encode()).error_field(ord("C"))
+        shown += code is None
+        if code not in (None, b"0A000"):
             print(f"the setting {name} is unknown")
             wrong += 1
     print(f"{same} signatures as in PostgreSQL, {refused} refused, {wrong} differences")
-    return wrong > 0
+    return not floors.holds("catalog", "all", signatures=same, settings=shown) or wrong > 0
 
 
 sys.exit(main(*sys.argv[1:]))

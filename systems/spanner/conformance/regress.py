@@ -3,7 +3,8 @@
 regress.py SYNOD_PORT POSTGRES_PORT FOLDER PATTERN
 
 PostgreSQL runs only the statements that Synod does not refuse, so both keep the same tables.
-regress.txt names the scripts, and the differences that are known.
+regress.txt names the scripts, and the differences that are known. sqlstates.txt lists the errors
+that are known to have another SQLSTATE, and floors.txt bounds the refusals.
 """
 
 import collections
@@ -12,6 +13,7 @@ import re
 import sys
 import zlib
 
+import floors
 import psycopg
 from psycopg.pq import TransactionStatus
 from responses import connect, drop_all, relations, respond
@@ -70,8 +72,10 @@ def run(db, sql, rows):
 
 
 def classify(sql, found, expected):
+    if isinstance(found, str) and isinstance(expected, str):
+        return "same error" if found == expected else f"{found} for {expected}"
     if isinstance(found, str):
-        return "both fail" if isinstance(expected, str) else "only Synod fails"
+        return "only Synod fails"
     if isinstance(expected, str):
         return "only PostgreSQL fails"
     if not re.search(r"(?i)order by[^)]*$", sql):
@@ -93,7 +97,8 @@ def compare(own, peer, sql, rows):
         expected, _ = run(peer, sql, rows)
         kind = classify(sql, found, expected)
     if status == TransactionStatus.INTRANS:
-        undo = "" if kind in ("same", "both fail", "other result") else "ROLLBACK TO guard;"
+        is_one_sided = kind in ("refused", "only Synod fails", "only PostgreSQL fails")
+        undo = "ROLLBACK TO guard;" if is_one_sided else ""
         respond(own, f"{undo} RELEASE guard", False)
         respond(peer, f"{undo} RELEASE guard", False)
     if own.info.transaction_status != peer.info.transaction_status:
@@ -102,11 +107,26 @@ def compare(own, peer, sql, rows):
     return kind, f"  Synod:      {found!s:.300} {message}\n  PostgreSQL: {expected!s:.300}\n"
 
 
+def listed(file):
+    lines = pathlib.Path(__file__).with_name(file).read_text().splitlines()
+    return [line for line in lines if not line.startswith("#")]
+
+
+def known_sqlstates():
+    """Yields each statement's key with its kind of difference, such as `42601 for 42P16`."""
+    for line in listed("sqlstates.txt"):
+        kind, keys = line.split(": ")
+        yield from ((key, kind) for key in keys.split())
+
+
 def main(own_port, peer_port, folder, pattern):
-    lines = pathlib.Path(__file__).with_name("regress.txt").read_text().splitlines()
-    words = [word for line in lines if not line.startswith("#") for word in line.split()]
+    words = " ".join(listed("regress.txt")).split()
     names = [word for word in words if ":" not in word and re.search(pattern, word)]
-    counts, folder, kept = collections.Counter(), pathlib.Path(folder), []
+    if not names:
+        return f"no script matches {pattern}"
+    sqlstates = set(known_sqlstates())
+    unseen = set(sqlstates)
+    total, folder, kept = collections.Counter(), pathlib.Path(folder), []
     for name in ["test_setup", *names]:
         with connect(own_port) as own, connect(peer_port) as peer:
             for db in own, peer:
@@ -116,19 +136,30 @@ def main(own_port, peer_port, folder, pattern):
             if name == "test_setup":
                 indexes = re.compile(r"CREATE INDEX (onek|tenk)\w+ ON")
                 script += [it for it in statements(folder, "create_index") if indexes.match(it[0])]
+            counts = collections.Counter()
             for sql, rows in script:
                 kind, report = compare(own, peer, sql, rows)
-                if kind not in ("same", "both fail", "refused"):
-                    key = f"{name}:{zlib.crc32(sql.encode()):08x}"
-                    if key in words:
-                        kind = f"known, {kind}"
-                    else:
-                        print(f"{key}, {kind}: {' '.join(sql.split())}\n{report}", flush=True)
-                        kind = "new difference"
+                key = f"{name}:{zlib.crc32(sql.encode()):08x}"
+                if key in words:
+                    # Some of these agree by chance, so none counts towards a floor.
+                    kind = f"known, {kind}"
+                elif (key, kind) in sqlstates:
+                    unseen.discard((key, kind))
+                    kind = "known, other SQLSTATE"
+                elif kind not in ("same", "same error", "refused"):
+                    print(f"{key}, {kind}: {' '.join(sql.split())}\n{report}", flush=True)
+                    kind = "new difference"
                 counts[kind] += 1
             kept = kept or relations(own)
-    print(dict(counts))
-    return counts["new difference"] > 0
+        total += counts
+        responses = counts["same"] + counts["same error"]
+        if not floors.holds("regress", name, results=counts["same"], responses=responses):
+            total["missed floors"] += 1
+    gone = sorted(key for key, _ in unseen if key.split(":")[0] in names)
+    if gone:
+        print("These differences are gone. Delete them from sqlstates.txt:", *gone)
+    print(dict(total))
+    return total["new difference"] > 0 or total["missed floors"] > 0 or bool(gone)
 
 
 sys.exit(main(*sys.argv[1:]))

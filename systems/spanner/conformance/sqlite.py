@@ -3,7 +3,7 @@
 sqlite.py SYNOD_PORT POSTGRES_PORT JAR PATTERN
 
 A query passes if it returns the recorded result. The dialects differ, so any other response must
-be that of PostgreSQL, or a refusal with 0A000.
+be that of PostgreSQL, or a refusal with 0A000. floors.txt bounds the refusals.
 """
 
 import collections
@@ -12,6 +12,7 @@ import re
 import sys
 import zipfile
 
+import floors
 from responses import connect, drop_all, respond
 
 # The whole corpus has six million queries. These files have one of each of its kinds.
@@ -62,6 +63,8 @@ def judge(own, peer, words, sql, result):
         found[2].sort(key=repr)
     expected, _ = respond(peer, sql, is_ordered)
     if found == expected:
+        if isinstance(found, str):
+            return "same error"
         return "as recorded" if is_recorded(words, found, result) else "as PostgreSQL"
     print(f"{sql}\n  Synod:      {found!s:.300} {message}\n  PostgreSQL: {expected!s:.300}\n")
     return "wrong"
@@ -78,8 +81,12 @@ def main(own_port, peer_port, jar, pattern):
                 counts = collections.Counter(judge(own, peer, *record) for record in script)
                 print(name, dict(counts), flush=True)
                 total += counts
+                results = counts["as recorded"] + counts["as PostgreSQL"]
+                responses = results + counts["same error"]
+                if not floors.holds("sqllogictest", name, results=results, responses=responses):
+                    total["missed floors"] += 1
     print(dict(total))
-    return total["wrong"] > 0 or not total
+    return total["wrong"] > 0 or total["missed floors"] > 0 or not total
 
 
 sys.exit(main(*sys.argv[1:]))
