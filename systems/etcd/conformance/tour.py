@@ -24,6 +24,7 @@ def steps(order: str) -> Iterator[tuple[str, str]]:
     members = "members-change" if order in ("raft", "zab") else "members-fixed"
     with open(PAGE) as page:
         blocks = re.findall(rf"```console(?: {members})?\n(.*?)```", page.read(), flags=re.S)
+    assert "$ " in "".join(blocks), f"{PAGE} has no commands"
     for step in re.split(r"^\$ ", "".join(blocks), flags=re.M)[1:]:
         command, _, output = step.partition("\n")
         yield command.replace("synod serve ", f"synod serve --order {order} "), output

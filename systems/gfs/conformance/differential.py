@@ -181,6 +181,9 @@ def main() -> None:
         print(f"{number} {outcome}")
     if failures:
         sys.exit(f"{failures} of {rounds} rounds have a difference")
+    alike = counts["succeed alike"], counts["fail alike"]
+    if counts.total() - sum(alike) >= min(alike):
+        sys.exit("the known differences must be rarer than equal results, and than equal errors")
 
 
 if __name__ == "__main__":

@@ -24,6 +24,9 @@ CHANGES |= {"LINK", "COMMIT"}
 
 NOT_PERMITTED, DENIED, NOT_DIRECTORY, IS_DIRECTORY, BAD_TYPE = 1, 13, 20, 21, 10007
 
+# The share of errors for which `agree` may accept another status.
+MAX_OTHER_ERRORS = 0.05
+
 
 class Server:
     """One side, with its handle for each file that the test has created."""
@@ -223,6 +226,7 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
     ]
     rng, seen, differences = random.Random(int(seed)), collections.Counter(), collections.Counter()
     kinds = {}
+    tolerated = 0
     for count in range(2 * int(calls)):
         # After the wanted number of calls, prefer the procedures that have not succeeded yet.
         missing = [it for it in PROCEDURES[1:] if not seen[it, 0]]
@@ -243,6 +247,7 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
             user = (0, 0)
         ours, theirs = (server.call(procedure, parts, user) for server in servers)
         seen[procedure, ours[0]] += 1
+        tolerated += ours[0] != theirs[0]
         if not agree(procedure, ours, theirs):
             differences[procedure, ours[0], theirs[0]] += 1
             if differences[procedure, ours[0], theirs[0]] <= 2:
@@ -262,6 +267,8 @@ def main(port, peer_port, peer_mount_port, export, calls, seed):
     failures = sum(count for (_, status), count in seen.items() if status)
     print(f"{count} calls, {failures} with errors, {len(seen)} pairs of procedure and status")
     assert not differences, f"the results differ: {dict(differences)}"
+    print(f"{tolerated} errors have another status than in ganesha")
+    assert tolerated <= MAX_OTHER_ERRORS * failures, "too many errors have another status"
     assert not missing, f"these procedures have never succeeded: {missing}"
 
 

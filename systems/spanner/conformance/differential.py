@@ -268,7 +268,7 @@ def main(own_port, peer_port, count=5000, seed=1):
             if differences == 10 or not (text.startswith("SELECT") and is_same):
                 break
     print(f"{number + 1} statements, {with_rows} with rows, {differences} differences")
-    return differences > 0
+    return differences > 0 or with_rows == 0
 
 
 sys.exit(main(*map(int, sys.argv[1:])))

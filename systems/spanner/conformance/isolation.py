@@ -501,12 +501,18 @@ def load(
     def run(number: int) -> None:
         choices = random.Random(number)
         with open_client(ports[number % len(ports)], levels[number % len(levels)]) as db:
-            for _ in range(ROUNDS):
+            has_committed = False
+            # A client may lose every conflict until the others have finished.
+            for attempt in range(1, 100 * ROUNDS):
                 try:
                     with db.transaction():
                         work(db, choices)
+                    has_committed = True
                 except psycopg.Error as error:
                     failures.add(error.sqlstate)
+                if has_committed and attempt >= ROUNDS:
+                    return
+        raise AssertionError(f"client {number} never commits {work.__name__}: {failures}")
 
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
         list(pool.map(run, range(CLIENTS)))

@@ -25,4 +25,4 @@ for script in sorted(pathlib.Path(__file__).with_name("logic").glob("*.sql")):
                 print(f"{script.name}:{number}: {text}")
                 print(f"  Synod:      {found} {message}\n  PostgreSQL: {expected}\n")
 print(f"{count} statements, {differences} differences")
-sys.exit(differences > 0)
+sys.exit(differences > 0 or count == 0)

@@ -105,7 +105,7 @@ def main(own_port: str, peer_port: str, generator: str, scale: str = "0.01") -> 
     for db in own, peer:
         db.execute(f"DROP TABLE {', '.join(TABLES)}")
     print(f"{len(queries)} queries, {failures} failures")
-    return failures > 0
+    return failures > 0 or len(queries) != 22
 
 
 sys.exit(main(*sys.argv[1:]))

@@ -48,7 +48,7 @@ def main() -> None:
     Path("synod_settings.py").write_text(SETTINGS)
     total, failed = run(sys.argv[1:] or MODULES.split())
     print(f"{total - failed} of {total} tests pass")
-    sys.exit(total - failed < REQUIRED_SHARE * total)
+    sys.exit(total == 0 or total - failed < REQUIRED_SHARE * total)
 
 
 main()

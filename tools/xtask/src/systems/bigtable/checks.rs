@@ -94,7 +94,10 @@ fn integration(program: &Path, options: &SuiteOptions) -> Result<()> {
     // because one of them gives all its requests 2 s together.
     let words = format!("-test.v -test.parallel 1 -test.skip {SKIPPED} -test.run");
     let mut run = for_emulator(command(tests, &words), &servers);
-    run.arg(format!("^TestIntegration_.*(?:{})", options.run)).run()
+    let output = run.arg(format!("^TestIntegration_.*(?:{})", options.run)).read()?;
+    print!("{output}");
+    ensure!(output.contains("--- PASS: "), "no test has run: check --run");
+    Ok(())
 }
 
 /// Commands of `cbt`, each with the words of its output.

@@ -28,6 +28,7 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
     let (realms, wanted) =
         ([Realm::of_synod(program, 3, |_| {})?, Realm::of_mit("")?], Regex::new(&options.run)?);
     let (mut count, mut differences) = (0, 0);
+    let mut has_ticket = false;
     for case in (0..CASES).filter(|_| !options.build_only) {
         let words = CHOICES.map(|choices| {
             let mut hash = DefaultHasher::new();
@@ -40,6 +41,7 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
         }
         let (ours, theirs) = (observe(&realms[0], &lines)?, observe(&realms[1], &lines)?);
         count += 1;
+        has_ticket |= ours.len() > lines.len();
         if ours != theirs {
             differences += 1;
             println!("{}\n  synod: {ours:?}\n  mit:   {theirs:?}", lines.join("; "));
@@ -47,6 +49,8 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
     }
     println!("{count} cases, {differences} differences");
     ensure!(differences == 0, "the two KDCs differ");
+    ensure!(options.build_only || count > 0, "no case has run: check --run");
+    ensure!(options.build_only || options.run != "." || has_ticket, "no case has got a ticket");
     Ok(())
 }
 
