@@ -11,6 +11,9 @@ use crate::workspace::{read, write};
 const PAGE: &str = "docs/performance.md";
 const CHART: &str = "docs/ratios.svg";
 
+/// A shorter round can miss the checkpoints and compactions that its load causes.
+const RELIABLE_SECONDS: u32 = 5;
+
 // Lengths and positions, in pixels.
 const WIDTH: usize = 960;
 const MARGIN: usize = 16;
@@ -91,14 +94,16 @@ fn draw(comparisons: &[Comparison]) -> String {
         rows += &text("name", "start", MARGIN as f64, y, &comparison.system);
         rows += &text("muted", "start", BASELINE_COLUMN as f64, y, &comparison.baseline);
         for (line, ratio) in comparison.ratios.iter().enumerate() {
-            let is_rough = comparison.rounds < RELIABLE_ROUNDS;
-            rows += &bar(&axis, ratio, is_rough, top + ROW_PADDING + line * BAR_PITCH);
+            rows += &bar(&axis, ratio, is_rough(comparison), top + ROW_PADDING + line * BAR_PITCH);
         }
         top += height;
     }
     let mut captions = headings();
-    if comparisons.iter().any(|comparison| comparison.rounds < RELIABLE_ROUNDS) {
-        let note = format!("A pale bar is a rough figure, from under {RELIABLE_ROUNDS} rounds.");
+    if comparisons.iter().any(is_rough) {
+        let note = format!(
+            "A pale bar is rough: its rounds are shorter than {RELIABLE_SECONDS} s, \
+             or fewer than {RELIABLE_ROUNDS}."
+        );
         captions += &text("muted", "middle", PARITY, top + 22, &note);
     }
     let grid = axis.draw(top);
@@ -110,6 +115,11 @@ fn draw(comparisons: &[Comparison]) -> String {
          <title>{TITLE}</title>\n<style>\n{STYLE}\n</style>\n<rect {size} fill=\"#fff\"/>\n\
          {captions}{stripes}{grid}{rows}</svg>\n"
     )
+}
+
+fn is_rough(comparison: &Comparison) -> bool {
+    comparison.rounds < RELIABLE_ROUNDS
+        || comparison.seconds.is_some_and(|seconds| seconds < RELIABLE_SECONDS)
 }
 
 fn headings() -> String {
@@ -153,10 +163,29 @@ mod tests {
     }
 
     #[test]
+    fn short_rounds_are_rough() {
+        for (seconds, expected) in [(Some(4), true), (Some(5), false), (None, false)] {
+            let row = Comparison {
+                system: "A".into(),
+                baseline: "B".into(),
+                ratios: Vec::new(),
+                rounds: 3,
+                seconds,
+            };
+            assert_eq!(is_rough(&row), expected, "{seconds:?}");
+        }
+    }
+
+    #[test]
     fn a_loss_mirrors_a_win_and_labels_stay_text() {
         let ratios = [4.0, 0.25].map(|value| Ratio { label: "a <b> & c".into(), value }).into();
-        let svg =
-            draw(&[Comparison { system: "A".into(), baseline: "B".into(), ratios, rounds: 2 }]);
+        let svg = draw(&[Comparison {
+            system: "A".into(),
+            baseline: "B".into(),
+            ratios,
+            rounds: 2,
+            seconds: None,
+        }]);
         for (class, end) in [("win rough", PARITY + REACH), ("loss rough", PARITY - REACH)] {
             let bar = svg.lines().find(|line| line.contains(class)).unwrap();
             assert!(bar.contains(&format!("H{end}v")), "{bar}");

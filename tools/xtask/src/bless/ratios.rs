@@ -5,6 +5,8 @@ use anyhow::{Context, Result, bail, ensure};
 /// The first line of the table.
 const HEADER: &str = "| system | baseline | workload | ratio | rounds |";
 
+const FORM_OF_ROUNDS: &str = "the rounds must be whole numbers, as in `3` or `3 of 5 s`";
+
 /// A row of the table.
 #[derive(Debug, PartialEq)]
 pub struct Comparison {
@@ -12,6 +14,8 @@ pub struct Comparison {
     pub baseline: String,
     pub ratios: Vec<Ratio>,
     pub rounds: u32,
+    /// How long a round measures each rate, or `None` if it does a fixed amount of work.
+    pub seconds: Option<u32>,
 }
 
 /// Synod's speed divided by the baseline's, for one kind of operation.
@@ -39,11 +43,16 @@ fn parse_row(row: &str) -> Result<Comparison> {
     let [system, baseline, _workload, ratios, rounds] = cells.as_slice() else {
         bail!("it needs the five cells of the header");
     };
+    let (rounds, seconds) = match rounds.strip_suffix(" s").and_then(|it| it.split_once(" of ")) {
+        Some((rounds, seconds)) => (rounds, Some(seconds.parse().context(FORM_OF_ROUNDS)?)),
+        None => (rounds.as_str(), None),
+    };
     Ok(Comparison {
         system: system.clone(),
         baseline: baseline.clone(),
         ratios: parse_ratios(ratios)?,
-        rounds: rounds.parse().context("the rounds must be a whole number")?,
+        rounds: rounds.parse().context(FORM_OF_ROUNDS)?,
+        seconds,
     })
 }
 
@@ -78,7 +87,7 @@ mod tests {
 
     fn parse_cell(cell: &str) -> Result<Vec<Comparison>> {
         parse(&format!(
-            "Text\n\n{HEADER}\n|---|\n| [A](a.md) | B 3.7 | C | {cell} | 3 |\n\n| x |\n"
+            "Text\n\n{HEADER}\n|---|\n| [A](a.md) | B 3.7 | C | {cell} | 3 of 2 s |\n\n| x |\n"
         ))
     }
 
@@ -86,7 +95,13 @@ mod tests {
     fn a_ratio_is_the_last_word_and_keeps_its_remark() {
         let ratios = [("64 clients 5.6", 5.6), ("SET 0.54, within the noise", 0.54)];
         let ratios = ratios.map(|(label, value)| Ratio { label: label.into(), value }).into();
-        let row = Comparison { system: "A".into(), baseline: "B 3.7".into(), ratios, rounds: 3 };
+        let row = Comparison {
+            system: "A".into(),
+            baseline: "B 3.7".into(),
+            ratios,
+            rounds: 3,
+            seconds: Some(2),
+        };
         assert_eq!(parse_cell("64 clients 5.6, `SET` 0.54, within the noise").unwrap(), [row]);
     }
 
