@@ -100,7 +100,7 @@ impl Mapping {
                     let traces = self.outlines.iter().map(|outline| outline.trace).collect();
                     Phase::PartsOutside(self.truncate(traces))
                 } else if all.answers.len() > 1 && self.starts != Filter::ANY.starts {
-                    // Release 10 never mentions such parts. Only its refusal of this reveals it.
+                    // c1481e86 never mentions such parts. Only its refusal of this reveals it.
                     Phase::PartsOutside(BTreeSet::new())
                 } else {
                     self.begin_join(&[])

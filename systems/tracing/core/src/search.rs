@@ -11,7 +11,7 @@
 //! question also gathers the [amendments](crate::amendments). For the same reason, a finished span
 //! that was reported without a parent ranks as a root, even if a part names one.
 //!
-//! A collector may have too many amendments to list, or be of release 10 or earlier. A later part
+//! A collector may have too many amendments to list, or run commit c1481e86 or older. A later part
 //! then stands in for its span, and gives the trace its own time as the rank. The page warns if
 //! that has moved one of its traces.
 

@@ -24,7 +24,7 @@ const TICK: u64 = 600 * 1_000_000_000;
 
 struct Cluster {
     collectors: [(Store, MemoryFiles); 2],
-    /// Whether the first collector knows only the questions of release 10.
+    /// Whether the first collector knows only the questions of commit c1481e86.
     is_mixed: bool,
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::server::{JSON, Server, request, span};
 use crate::zipkin::SPANS;
 
-/// Release 9 has written the first segment, and a later release the second. Each has `SPANS` and,
+/// Commit d1702db8 wrote the first segment, and a later commit the second. Each has `SPANS` and,
 /// in a second block, the late tags `user` of the client's half and `card` of the server's. In a
 /// third block, the trace d1 has a root, and a shared span whose client's half is missing.
 const ZIPKIN_1: &[u8] = include_bytes!("../samples/format-1-zipkin.spans");
