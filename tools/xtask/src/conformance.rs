@@ -11,7 +11,7 @@ use crate::systems::SYSTEMS;
 use crate::workspace::{dev_program, find_program, release_program};
 
 const EXAMPLES: &str = "\
-The checks use the dev program, and CI runs all of them. Clients and peers are built once, into
+The checks use the dev program, and the gate runs all. Clients and peers are built once, into
 ~/.cache/synod-ci. The suite takes much longer. It is downloaded, and runs against a release build.
 
   cargo xtask conformance                               every check of every system

@@ -17,7 +17,7 @@ pub struct System {
     pub tested_program: &'static str,
     /// The manifests of programs that generate its code. With `--check`, they only compare it.
     pub generators: &'static [&'static str],
-    /// The checks with foreign clients. CI runs all of them.
+    /// The checks with foreign clients. The gate runs all of them, and CI some.
     pub conformance: &'static [Check],
     /// Runs the tests of the product whose protocol it speaks.
     pub suite: Option<fn(&Path, &SuiteOptions) -> Result<()>>,

@@ -43,8 +43,9 @@ Further steps:
   mutate        the mutation tool, and its lists of equivalent mutants
   outside       docs/lab/your-own-protocol.md works in another directory
 
-Steps of the gate alone, which build the releases from the history:
-  procedures    `cargo xtask drill` of each system
+Steps that only the gate runs:
+  alone         each program compiles alone, with and without the lab
+  procedures    `cargo xtask drill` of each system, with the upgrade from a release
   compat        the promises of `cargo xtask compat` that run released programs
 
 ";
@@ -95,6 +96,8 @@ fn of_systems() -> Vec<Step> {
         // The system's checks in this crate have that in their paths too.
         let directory = format!("systems/{}", system.name);
         steps.push(tests(system.name).watching(&directory));
+        let alone = |_: &Context| features::check_alone(system.package);
+        steps.push(Step::new(Stage::Gate, &format!("alone {}", system.name), alone));
         for check in system.conformance {
             let name = format!("conformance {} {}", system.name, check.name);
             let work = |context: &Context| (check.run)(&context.program(system.tested_program)?);

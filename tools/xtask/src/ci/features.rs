@@ -64,10 +64,16 @@ type Features = BTreeMap<String, BTreeSet<String>>;
 /// that does not build with its own.
 pub fn check() -> Result<()> {
     cargo("check --quiet").args(PURE_CRATES.iter().flat_map(|name| ["-p", name])).run()?;
-    SYSTEMS.iter().try_for_each(|system| cargo("check --quiet -p").arg(system.package).run())?;
     check_servers_lack_lab()?;
     check_servers_compile()?;
     EDGES.into_iter().try_for_each(compare)
+}
+
+/// Checks a program as `cargo install` builds it alone. Each has other features of its libraries,
+/// and so checks most of them again.
+pub fn check_alone(package: &str) -> Result<()> {
+    cargo("check --quiet -p").arg(package).run()?;
+    cargo("check --quiet --no-default-features -p").arg(package).run()
 }
 
 /// Fails if the build that only serves lacks a system, or compiles any part of the lab.

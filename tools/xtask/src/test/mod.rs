@@ -92,7 +92,8 @@ impl Test {
         if self.list {
             return Ok(());
         }
-        if !self.quick {
+        // CI may skip no test, and Coda's kept data is read through mounts.
+        if !self.quick || is_ci() {
             tools::install()?;
         }
         let profile = if self.quick { Profile::Quick } else { Profile::Optimised };

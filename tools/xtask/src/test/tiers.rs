@@ -6,6 +6,9 @@ use super::case::Case;
 
 pub const FILE: &str = "tools/xtask/tiers.txt";
 
+/// The heading of the rules for all crates.
+const ANY_CRATE: &str = "*";
+
 /// The first tier that runs a test.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Tier {
@@ -36,7 +39,8 @@ impl Tiers {
                 ["full", prefix] if !package.is_empty() => (Tier::Full, prefix),
                 [heading] if heading.starts_with('[') => {
                     package = heading.trim_matches(['[', ']']);
-                    ensure!(packages.contains(&package), "{FILE}: there is no crate {package}");
+                    let exists = package == ANY_CRATE || packages.contains(&package);
+                    ensure!(exists, "{FILE}: there is no crate {package}");
                     continue;
                 }
                 _ => bail!("{FILE}: expected [CRATE], then `quick NAME` or `full NAME`: {line}"),
@@ -65,7 +69,8 @@ impl Tiers {
 
 impl Rule {
     fn matches(&self, case: &Case) -> bool {
-        case.package == self.package && case.name.starts_with(&self.prefix)
+        (self.package == ANY_CRATE || self.package == case.package)
+            && case.name.starts_with(&self.prefix)
     }
 }
 

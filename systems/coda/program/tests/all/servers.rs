@@ -1,4 +1,4 @@
-//! Logins, and the refusals of servers. None of these tests mounts.
+//! Logins, failover, and the refusals of servers. None of these tests mounts.
 
 use std::process::Command;
 
@@ -33,6 +33,16 @@ fn a_server_refuses_to_start_without_a_token_and_a_gfs() {
         String::from_utf8_lossy(&output.stderr).contains("needs --token-file and --gfs"),
         "{output:?}"
     );
+}
+
+#[test]
+fn the_volume_survives_the_loss_of_its_leader() {
+    let mut site = Site::new(3);
+    let leader = site.servers.leader_after(0);
+    std::fs::copy(crate::stored::sample("backup"), site.path("kept")).unwrap();
+    site.shell("coda restore kept");
+    site.servers.kill(leader.node);
+    assert_eq!(site.shell("coda backup again"), "saved 5 objects with 14 bytes");
 }
 
 #[test]

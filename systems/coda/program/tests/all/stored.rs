@@ -8,7 +8,7 @@ use model::Random;
 
 use crate::support::{PROGRAM, Site, has_fuse};
 
-fn sample(name: &str) -> PathBuf {
+pub fn sample(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/v1").join(name)
 }
 
