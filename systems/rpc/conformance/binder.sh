@@ -77,4 +77,5 @@ if grep -q 4294967295 /proc/self/uid_map; then
     expect '^4$' "$synod" example add 4 --binder 127.0.0.1:111
 else
     echo "SKIPPED: calls of another user, and the comparison with rpcbind, need root"
+    [ -z "${SYNOD_NO_SKIPS:-}" ]
 fi

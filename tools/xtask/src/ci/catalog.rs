@@ -30,8 +30,8 @@ Steps that always run:
   package       the archive and the Debian package, with their units and manifests
 
 Further steps:
-  build         the same with optimised protocols and cores, for the steps below
-  tests         the other tests of each system, and of protocols, platform, cli and lab
+  build         the tests and the programs compile, with optimised protocols and cores
+  tests         all tests of each system, and of protocols, platform, cli and lab
   conformance   each check of `cargo xtask conformance`
   drill         the short form of `cargo xtask drill`
   campaign      runs of check, sim, run, chaos and maelstrom
@@ -43,10 +43,12 @@ Further steps:
   mutate        the mutation tool, and its lists of equivalent mutants
   outside       docs/lab/your-own-protocol.md works in another directory
 
-Steps that only the gate runs:
-  alone         each program compiles alone, with and without the lab
+Steps that run only in the gate, or if they are named:
+  features      each program compiles alone, with and without the lab
   procedures    `cargo xtask drill` of each system, with the upgrade from a release
   compat        the promises of `cargo xtask compat` that run released programs
+
+A name chooses all steps of a kind or of a system. Quote one that has a space: 'tests quick'.
 
 ";
 
@@ -93,11 +95,11 @@ fn required() -> Vec<Step> {
 fn of_systems() -> Vec<Step> {
     let mut steps = Vec::new();
     for system in SYSTEMS {
-        // The system's checks in this crate have that in their paths too.
+        // This also matches tools/xtask/src/systems/NAME.
         let directory = format!("systems/{}", system.name);
         steps.push(tests(system.name).watching(&directory));
         let alone = |_: &Context| features::check_alone(system.package);
-        steps.push(Step::new(Stage::Gate, &format!("alone {}", system.name), alone));
+        steps.push(Step::new(Stage::Gate, &format!("features {}", system.name), alone));
         for check in system.conformance {
             let name = format!("conformance {} {}", system.name, check.name);
             let work = |context: &Context| (check.run)(&context.program(system.tested_program)?);
@@ -141,7 +143,7 @@ fn quick_tests() -> Result<()> {
 }
 
 fn tests(part: &'static str) -> Step {
-    let work = move |_: &Context| test::run_rest(|folder| part_of(folder) == part);
+    let work = move |_: &Context| test::run_part(|folder| part_of(folder) == part);
     Step::new(Stage::Further, &format!("tests {part}"), work).within(LARGE_LIMIT)
 }
 

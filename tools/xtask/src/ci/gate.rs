@@ -53,6 +53,8 @@ impl Gate {
         Runner { ledger, deadline: None, keeps_going: true, is_long, program: None }.run(&steps)?;
 
         let ledger = Ledger::open(is_long)?;
+        let is_current = steps.iter().all(|step| ledger.has_passed(&step.name));
+        ensure!(is_current, "the sources have changed during the run: run the gate again");
         match catalog::all().iter().filter(|step| !ledger.has_passed(&step.name)).count() {
             0 => println!("\nThe whole gate has passed."),
             open => println!("\nSteps that have not passed here with these sources: {open}"),

@@ -1,4 +1,4 @@
-//! Remembers when each step last passed on this machine, and with which sources.
+//! Remembers the last result of each step on this machine.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,8 +9,10 @@ use anyhow::Result;
 
 use crate::workspace::{files, kept_folder, root};
 
-/// A directory with a file for each step whose last run has passed. The file holds a digest of the
-/// sources.
+const FAILED: &str = "failed";
+
+/// A directory with a file for each step that has run. The file holds a digest of the sources with
+/// which the step has passed, or [`FAILED`].
 pub struct Ledger {
     pub folder: PathBuf,
     /// The digest of the sources at the start of this run.
@@ -28,26 +30,30 @@ impl Ledger {
         fs::read_to_string(self.folder.join(step)).is_ok_and(|it| it == self.sources.to_string())
     }
 
-    /// Returns when a step has passed, with whatever sources.
-    pub fn last_pass(&self, step: &str) -> Option<SystemTime> {
+    /// Returns whether the last run of a step has failed, with whatever sources.
+    pub fn has_failed(&self, step: &str) -> bool {
+        fs::read_to_string(self.folder.join(step)).is_ok_and(|it| it == FAILED)
+    }
+
+    /// Returns when a step last ran, with whatever sources.
+    pub fn last_run(&self, step: &str) -> Option<SystemTime> {
         self.folder.join(step).metadata().ok()?.modified().ok()
     }
 
     pub fn record(&self, step: &str, has_passed: bool) -> Result<()> {
-        let file = self.folder.join(step);
-        if has_passed {
-            fs::write(file, self.sources.to_string())?;
-        } else if file.exists() {
-            fs::remove_file(file)?;
-        }
-        Ok(())
+        let result = if has_passed { self.sources.to_string() } else { FAILED.into() };
+        Ok(fs::write(self.folder.join(step), result)?)
     }
 }
 
 /// Returns a digest of the names and contents of all source files.
 pub fn digest_sources() -> Result<u64> {
     let mut hasher = DefaultHasher::new();
-    for file in files()? {
+    let mut files = files()?;
+    // The programs leave data and failures with such names in the current directory.
+    files.retain(|file| !file.starts_with("synod-"));
+    files.push(".cargo/config.toml".into());
+    for file in files {
         file.hash(&mut hasher);
         fs::read(root().join(file))?.hash(&mut hasher);
     }

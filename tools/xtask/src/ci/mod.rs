@@ -26,8 +26,8 @@ use crate::process::{Run, command};
 use crate::workspace::{changed_files, find_program, root};
 
 const EXAMPLES: &str = "\
-The further steps of changed systems come first, and the others take turns. One starts only if its
-whole time limit lies before the deadline, and fails if it reaches that limit.
+The further steps of changed systems come first, and the others take turns. One starts only if
+at least its time limit remains, and fails if it reaches that limit.
 
 Nothing is built for release: the steps that need a program use the one that the tests have built.
 Linters and foreign clients are installed into ~/.cache/synod-ci. Debian's packages are installed
@@ -51,7 +51,7 @@ pub struct Ci {
     /// The steps, kinds of steps or systems to run [default: all]
     steps: Vec<String>,
     /// End within this time [default: 72, but none for named steps or with --long]
-    #[arg(long, value_name = "MINUTES")]
+    #[arg(long, value_name = "MINUTES", conflicts_with = "steps")]
     deadline: Option<u32>,
     /// Check first what has changed since this commit [default: a day before the newest]
     #[arg(long, value_name = "COMMIT")]
@@ -85,7 +85,9 @@ impl Ci {
         }
         let is_long = self.long || budget::is_long();
         let ledger = Ledger::open(is_long)?;
-        steps.retain(|step| step.stage != Stage::Gate);
+        if self.steps.is_empty() {
+            steps.retain(|step| step.stage != Stage::Gate);
+        }
         keep_named(&mut steps, &self.steps)?;
         schedule::order(&mut steps, &self.changed_files()?, &ledger);
         if self.list {

@@ -9,6 +9,7 @@ use super::ledger::{Ledger, digest_sources};
 use super::schedule::allowance;
 use super::step::{Stage, Step};
 use crate::steps::minutes;
+use crate::test::NO_SKIPS;
 use crate::timed::{Ending, Measured, Timed};
 use crate::workspace::{is_ci, root};
 
@@ -38,13 +39,20 @@ impl Runner {
             let name = step.name.as_str();
             let limit = if failed.is_empty() || self.keeps_going { self.limit(step) } else { None };
             let Some(limit) = limit else {
+                if self.deadline.is_some() && failed.is_empty() && self.ledger.has_failed(name) {
+                    println!("== {name} has failed in an earlier run, and no time is left for it");
+                    failed.push(name);
+                }
                 unreached.push(name);
                 continue;
             };
             println!("== {name} ({} of {})", index + 1, steps.len());
+            // A build that the deadline stops twice in a row may hang.
+            let may_be_stopped = step.stage == Stage::Preparation
+                && limit < step.limit
+                && !self.ledger.has_failed(name);
             let measured = self.run_step(Timed::new(&xtask)?, name, limit)?;
-            let is_cut_short = step.stage == Stage::Preparation && limit < step.limit;
-            if is_cut_short && measured.ending == Ending::Hung {
+            if may_be_stopped && measured.ending == Ending::Hung {
                 println!("== {name}: stopped at the deadline, after {}\n", minutes(limit));
                 unreached.push(name);
                 continue;
@@ -75,6 +83,10 @@ impl Runner {
         xtask.command.args(["ci", "--in-process", name]);
         xtask.command.env("CARGO_MANIFEST_DIR", root().join("tools/xtask"));
         xtask.command.env(budget::VARIABLE, if self.is_long { "1" } else { "0" });
+        xtask.command.env_remove("SYNOD_ONLY").env_remove("SYNOD_BLESS");
+        if is_ci() {
+            xtask.command.env(NO_SKIPS, "1");
+        }
         if let Some(program) = &self.program {
             xtask.command.arg("--program").arg(program);
         }

@@ -8,9 +8,11 @@ use std::time::Duration;
 use super::ledger::Ledger;
 use super::step::{Stage, Step};
 
-/// Puts the required steps first, then those of changed files, then the others. Among equals, the
-/// step that has waited longest comes first. A new machine knows no earlier run, so there the
-/// digest of the sources rotates the steps.
+/// Puts the required steps first, then those that have failed, then those of changed files, and
+/// then the others.
+///
+/// Among equals, the step that has waited longest comes first. A new machine knows no earlier run,
+/// so there the digest of the sources rotates the steps.
 pub fn order(steps: &mut [Step], changed: &[String], ledger: &Ledger) {
     steps.sort_by_key(|step| step.stage);
     let required = steps.partition_point(|step| step.stage < Stage::Further);
@@ -18,7 +20,8 @@ pub fn order(steps: &mut [Step], changed: &[String], ledger: &Ledger) {
     further.rotate_left(ledger.sources as usize % further.len().max(1));
     further.sort_by_cached_key(|step| {
         let is_changed = changed.iter().any(|file| step.watches(file));
-        (ledger.has_passed(&step.name), !is_changed, ledger.last_pass(&step.name))
+        let name = &step.name;
+        (!ledger.has_failed(name), ledger.has_passed(name), !is_changed, ledger.last_run(name))
     });
 }
 
@@ -59,7 +62,7 @@ mod tests {
         assert_eq!(ordered("systems/etcd/a.rs", &ledger(0)), "build gfs nfs etcd");
 
         ledger(0).record("etcd", false).unwrap();
-        assert_eq!(ordered("README.md", &ledger(0)), "build etcd gfs nfs");
+        assert_eq!(ordered("systems/nfs/a.rs", &ledger(3)), "build etcd nfs gfs");
     }
 
     #[test]

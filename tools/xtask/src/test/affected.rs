@@ -20,12 +20,17 @@ const PACKER: &str = "xtask";
 /// The crate that embeds all stories.
 const FRONT_DOOR: &str = "synod";
 
+/// The features that a build of the whole workspace leaves off.
+const UNTESTED_FEATURES: &[&str] = &["systems", "all", "fuzzing"];
+
 /// A crate of the workspace.
 pub struct Package {
     pub name: String,
     /// Its directory, from the root.
     pub folder: PathBuf,
     pub has_doctests: bool,
+    /// The features with which it is tested.
+    pub features: Vec<String>,
     /// The crates that it links.
     dependencies: Vec<String>,
     /// The crates that only its tests link. A change of them does not reach its users.
@@ -69,10 +74,15 @@ impl Package {
                 .map(String::from)
                 .collect()
         };
+        let features = package["features"].as_object()?.keys();
         Some(Package {
             name: package["name"].as_str()?.into(),
             folder: folder.strip_prefix(root()).ok()?.into(),
             has_doctests: package["targets"].as_array()?.iter().any(|it| it["doctest"] == true),
+            features: features
+                .filter(|it| !UNTESTED_FEATURES.contains(&it.as_str()))
+                .cloned()
+                .collect(),
             dependencies: names(false),
             test_dependencies: names(true),
             text: String::new(),

@@ -12,9 +12,6 @@ use crate::process::{Run, command};
 use crate::profile::Profile;
 use crate::workspace::{AS_JSON, artifacts, read, root};
 
-/// The crate that needs its feature `lab` for some of its tests.
-const ETCD: &str = "synod-etcd";
-
 /// Builds the tests of some crates, and returns them.
 pub fn tests(packages: &[Package], chosen: &BTreeSet<&str>, profile: Profile) -> Result<Vec<Case>> {
     let mut selection = Vec::new();
@@ -23,9 +20,9 @@ pub fn tests(packages: &[Package], chosen: &BTreeSet<&str>, profile: Profile) ->
     } else {
         let started = &affected::started_by(chosen, packages) - chosen;
         if !started.is_empty() {
-            profile.build_programs(&select(&started))?;
+            profile.build_programs(&select(packages, &started))?;
         }
-        selection = select(chosen);
+        selection = select(packages, chosen);
     }
     let built = artifacts(profile.cargo("test --no-run --timings")?.args(&selection).arg(AS_JSON))?;
     if built.iter().any(|artifact| artifact["fresh"] == false) {
@@ -50,11 +47,12 @@ pub fn tests(packages: &[Package], chosen: &BTreeSet<&str>, profile: Profile) ->
     Ok(cases)
 }
 
-/// Returns the flags that choose these crates.
-fn select(names: &BTreeSet<&str>) -> Vec<String> {
-    let mut flags = Vec::from_iter(names.iter().map(|name| format!("--package={name}")));
-    if names.contains(ETCD) {
-        flags.push(format!("--features={ETCD}/lab"));
+/// Returns the flags that choose these crates, with the features that some of their tests need.
+fn select(packages: &[Package], names: &BTreeSet<&str>) -> Vec<String> {
+    let mut flags = Vec::new();
+    for Package { name, features, .. } in packages.iter().filter(|it| names.contains(&*it.name)) {
+        flags.push(format!("--package={name}"));
+        flags.extend(features.iter().map(|feature| format!("--features={name}/{feature}")));
     }
     flags
 }

@@ -15,7 +15,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 
 use self::affected::Package;
@@ -24,7 +24,7 @@ use self::report::Report;
 use self::tiers::{Tier, Tiers};
 use crate::profile::Profile;
 use crate::steps::choose;
-use crate::workspace::{changed_files, is_ci, read, root};
+use crate::workspace::{changed_files, read, root};
 
 const EXAMPLES: &str = "\
 The quick tier covers every protocol and system: unit tests, stories, known seeds, kept data, and a
@@ -40,6 +40,9 @@ programs that they start.
   cargo xtask test --quick --since main     the same for what differs from main, committed or not
   cargo xtask test                          all tests of what differs from main
   cargo xtask test --all --times            all tests; writes their times to target/test-times.tsv";
+
+/// With this variable, a check that the machine cannot run fails.
+pub const NO_SKIPS: &str = "SYNOD_NO_SKIPS";
 
 /// The longest time without a line of progress while no test ends.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
@@ -92,8 +95,8 @@ impl Test {
         if self.list {
             return Ok(());
         }
-        // CI may skip no test, and Coda's kept data is read through mounts.
-        if !self.quick || is_ci() {
+        // Coda's kept data is read through mounts.
+        if !self.quick || !allows_skips() {
             tools::install()?;
         }
         let profile = if self.quick { Profile::Quick } else { Profile::Optimised };
@@ -107,7 +110,7 @@ impl Test {
         }
         if self.quick {
             println!(
-                "\nThe quick tier leaves out {} tests: campaigns, large explorations, mounts, and \
+                "\nThe quick tier leaves out {} tests: campaigns, explorations, and \
                  most faults of real\nclusters. `cargo xtask test --all` runs them, and \
                  `cargo xtask gate` adds foreign clients and drills.",
                 rest.len()
@@ -122,15 +125,13 @@ pub fn build_all(profile: Profile) -> Result<()> {
     Suite::of_workspace(profile).map(drop)
 }
 
-/// Runs the tests that the quick tier leaves out, for the crates in some directories. In the long
-/// form it runs all their tests, since the quick build is too slow for that.
-pub fn run_rest(is_wanted: impl Fn(&Path) -> bool) -> Result<()> {
+/// Runs all tests of the crates in some directories, from the build of the whole workspace.
+pub fn run_part(is_wanted: impl Fn(&Path) -> bool) -> Result<()> {
     tools::install()?;
     let Suite { quick, rest: mut cases } = Suite::of_workspace(Profile::Optimised)?;
-    if budget::is_long() {
-        cases.extend(quick);
-    }
+    cases.extend(quick);
     cases.retain(|case| is_wanted(case.folder.strip_prefix(root()).expect("It is our crate.")));
+    ensure!(!cases.is_empty(), "this part has no tests");
     run_cases(cases, None)?.finish()
 }
 
@@ -156,11 +157,15 @@ impl Suite {
     }
 }
 
+fn allows_skips() -> bool {
+    std::env::var_os(NO_SKIPS).is_none()
+}
+
 fn run_cases(mut cases: Vec<Case>, jobs: Option<NonZeroUsize>) -> Result<Report> {
     // Many tests wait for clusters. Each of their processes may take one of 85 blocks of ports.
     let usual_jobs = (thread::available_parallelism()?.get() + 2).min(16);
     cases.sort_by(|left, right| left.package.cmp(&right.package));
-    let mut report = Report::new(&cases, !is_ci());
+    let mut report = Report::new(&cases, allows_skips());
     let queue = Mutex::new(cases.into_iter());
     let next = || queue.lock().expect("Taking a test does not panic.").next();
     thread::scope(|scope| {
