@@ -70,7 +70,10 @@ impl<'a> Moves<'a> {
         if !question.bytes.starts_with(PREFIX) {
             return Some(question);
         }
-        self.learn(&question.bytes);
+        // A false address would receive the data of that member.
+        if question.may_be_from_member() {
+            self.learn(&question.bytes);
+        }
         question.answer(&self.message());
         None
     }

@@ -2,9 +2,9 @@
 //!
 //! # Trust between peers
 //!
-//! Without a token or certificates, a node trusts every connection whose hello contains the cluster
-//! ID. That ID is no secret: every response to a client contains it, and an inquiry reveals it with
-//! the members.
+//! Without a token, certificates or a file of logins, a node trusts every connection whose hello
+//! contains the cluster ID. That ID is no secret: every response to a client contains it, and an
+//! inquiry reveals it with the members.
 //!
 //! Except with PBFT and HotStuff, a node trusts its peers to follow the protocol and to remember
 //! what they saved. A forged vote or acknowledgement can violate agreement, and a term of 2^64 - 1
@@ -32,10 +32,13 @@
 use std::path::PathBuf;
 use std::{fmt, fs};
 
-use aws_lc_rs::hmac::{HMAC_SHA256, Key};
+use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
 use net::Token;
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
+/// A value that changes whenever a secret does.
+pub(super) type Fingerprint = [u8; 32];
 
 /// The secrets that a node or a command proves, and the proofs that it demands. The default has
 /// and demands none.
@@ -45,7 +48,7 @@ pub struct Access {
     /// The token of the cluster. Both ends of every connection must prove it.
     pub token: Option<Token>,
     /// The secret against which the nodes check their clients. It authenticates the sender of a
-    /// question unless the token is required.
+    /// question unless the token is required, and the members if there is no token.
     pub login_secret: Option<LoginSecret>,
     /// Whether the other end may lack the token, because the cluster is switching.
     pub allows_no_token: bool,
@@ -81,11 +84,23 @@ impl Access {
                  restart each one without it",
             );
         }
-        let is_open = self.token.is_none() && !checks_certificates;
-        (has_logins && is_open).then_some(
+        if !has_logins || self.token.is_some() || checks_certificates {
+            return None;
+        }
+        Some(if self.login_secret.is_some() {
+            "only the file of logins protects the peer port, and only while all members have \
+             identical copies and there are no workers. Give all nodes --peer-token-file or \
+             --peer-cert-file"
+        } else {
             "clients must log in, but the peer port is open: anybody who reaches it can pose as a \
-             node. Give all nodes --peer-token-file or --peer-cert-file",
-        )
+             node. Give all nodes --peer-token-file or --peer-cert-file"
+        })
+    }
+
+    /// Returns the fingerprint of the secret of the logins, if that is usable.
+    pub(super) fn login_fingerprint(&self) -> Option<Fingerprint> {
+        let tag = hmac::sign(&self.login_secret.as_ref()?.key()?, &[]);
+        Some(tag.as_ref().try_into().expect("SHA-256 has 32 bytes."))
     }
 
     /// Returns the keys that this end offers and accepts now.

@@ -28,8 +28,9 @@
 //! Frames have a checksum because TCP's misses about one in 65,536 corrupted segments.
 //!
 //! A hello names its sender's port, so that a lagging node can connect back to a member that it
-//! does not know yet. A removed member, or a node of another system, gets a response with the
-//! recipient 65535, and so learns why it is refused.
+//! does not know yet. In a response, the port is 1 if the sender proves the secret of its logins
+//! when it connects, and otherwise 0. A removed member, or a node of another system, gets a response
+//! with the recipient 65535, and so learns why it is refused.
 //!
 //! A node closes a connection at the first invalid byte, and logs why. Buffers grow with the
 //! received bytes, not with an announced length.
@@ -66,6 +67,9 @@ pub(super) const HEADER: usize = 8;
 /// The recipient in the response to the hello of a node that was removed.
 pub(super) const NO_MEMBER: NodeId = NodeId(u16::MAX);
 
+/// The port in the response of a node that proves the secret of its logins when it connects.
+pub(super) const PROVES_LOGINS: u16 = 1;
+
 const MAGIC: [u8; 8] = *b"SYNODPER";
 /// The version of the protocol between peers. A node refuses a peer with another one.
 pub const VERSION: u32 = 1;
@@ -76,8 +80,8 @@ pub(super) struct Hello {
     pub cluster: u64,
     pub from: NodeId,
     pub to: NodeId,
-    /// The port at which the sender listens for peers, or 0 in the response to a hello. A node that
-    /// does not know the sender yet, because it joined later, needs the port to reply.
+    /// The port at which the sender listens for peers. A node that does not know the sender yet,
+    /// because it joined later, needs it to reply. A response has 0 or [`PROVES_LOGINS`].
     pub port: u16,
     /// The number of the [`Engine`] whose messages the sender understands.
     pub order: u16,

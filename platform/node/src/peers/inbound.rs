@@ -31,11 +31,11 @@ pub(super) enum ReadResult {
     Drained,
     /// More bytes may be available, but the read budget is used up.
     BudgetExhausted,
-    /// A complete hello arrived. Unless it begins a question, its sender has given every required
-    /// proof. Reading stopped after it.
+    /// A complete hello arrived. Unless it begins a question, its sender has proven a required
+    /// token. Reading stopped after it.
     Hello(Hello),
     /// A complete question arrived.
-    Question { bytes: Vec<u8>, is_proven: bool },
+    Question(Vec<u8>),
 }
 
 /// The progress of the handshake that may come before the hello.
@@ -53,6 +53,8 @@ pub(super) struct InboundConnection {
     pub address: SocketAddr,
     /// The peer, once its hello was accepted.
     pub peer: Option<NodeId>,
+    /// Whether the sender has proven a secret for its hello, or for its question.
+    pub is_proven: bool,
     /// The time at which the hello must be complete. The next tick sets it.
     pub deadline: Option<Instant>,
     /// The number of connections accepted before this one.
@@ -72,6 +74,7 @@ impl InboundConnection {
             stream,
             address,
             peer: None,
+            is_proven: false,
             deadline: None,
             order,
             buffer: Vec::new(),
@@ -162,8 +165,9 @@ impl InboundConnection {
         // Nothing that a hello claims may count before its sender is proven.
         if !hello.is_question() {
             self.stream.check_member(hello.from)?;
-            if access.requires_token() && !self.has_proven(&hello, &[]) {
-                return Err(self.deny());
+            self.is_proven = self.has_proven(&hello, &[]);
+            if access.requires_token() && !self.is_proven {
+                return Err(self.deny(proof::NO_TOKEN));
             }
         }
         Ok(Some(hello))
@@ -179,10 +183,10 @@ impl InboundConnection {
         matches!(self.handshake, Handshake::Over(Some(it)) if it == proof::digest(hello, question))
     }
 
-    /// Tells the sender that it lacks the token, and returns the reason for the log.
-    fn deny(&mut self) -> CloseReason {
+    /// Tells the sender that it lacks a secret, and returns the reason for the log.
+    pub fn deny(&mut self, reason: &str) -> CloseReason {
         _ = self.stream.write_short(&DENIAL); // The connection is closed in any case.
-        CloseReason::Io(proof::NO_TOKEN.into())
+        CloseReason::Io(reason.into())
     }
 
     /// Takes the next frame for a question. Without a frame, the question is empty.
@@ -200,11 +204,11 @@ impl InboundConnection {
         let mut question = None;
         decode_frames(&self.buffer, MAX_QUESTION, |frame| question = Some(frame.to_vec()))?;
         let Some(bytes) = question else { return Ok(None) };
-        let is_proven = self.has_proven(&hello, &bytes);
-        if access.requires_token() && !is_proven && !bytes.is_empty() {
-            return Err(self.deny());
+        self.is_proven = self.has_proven(&hello, &bytes);
+        if access.requires_token() && !self.is_proven && !bytes.is_empty() {
+            return Err(self.deny(proof::NO_TOKEN));
         }
-        Ok(Some(ReadResult::Question { bytes, is_proven }))
+        Ok(Some(ReadResult::Question(bytes)))
     }
 
     /// Sends a hello that refuses the peer. If it is lost, the peer connects again.

@@ -27,6 +27,7 @@ use std::time::{Duration, Instant};
 use super::access::Access;
 use super::dialer::{Dialer, NO_ANSWER};
 use super::format::{Hello, MAX_QUESTION, NO_MEMBER, decode_frames, encode_frame, is_hello_prefix};
+use super::inbound::InboundConnection;
 use super::proof::DENIAL;
 use super::stream::{Channel, PeerStream};
 use crate::address::Address;
@@ -45,11 +46,13 @@ pub struct Question {
     pub bytes: Vec<u8>,
     stream: PeerStream,
     is_proven: bool,
+    /// Whether the node demands the secret of its logins of all members.
+    demands_logins: bool,
 }
 
 impl Question {
-    pub(super) fn new(bytes: Vec<u8>, stream: PeerStream, is_proven: bool) -> Question {
-        Question { bytes, stream, is_proven }
+    pub(super) fn new(bytes: Vec<u8>, caller: InboundConnection, demands_logins: bool) -> Question {
+        Question { bytes, stream: caller.stream, is_proven: caller.is_proven, demands_logins }
     }
 
     /// Returns this node's end of the connection, and the sender's.
@@ -74,6 +77,11 @@ impl Question {
     /// a secret of this node's [`Access`].
     pub fn has_credential(&self) -> bool {
         self.is_proven || self.has_certificate()
+    }
+
+    /// Returns whether this node would admit the sender as a member.
+    pub fn may_be_from_member(&self) -> bool {
+        self.is_proven || !self.demands_logins
     }
 
     /// Tells the sender that it needs a credential, and closes the connection.

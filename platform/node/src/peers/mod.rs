@@ -17,10 +17,12 @@ mod dialer;
 mod error;
 mod event;
 mod format;
+mod hellos;
 mod host_check;
 mod inbound;
 mod inquiry;
 mod listeners;
+mod logins;
 mod outbound;
 mod proof;
 mod revocation;
@@ -38,7 +40,6 @@ use std::time::{Duration, Instant};
 use mio::event::Event;
 use mio::{Interest, Registry, Token};
 use model::NodeId;
-use served::Refusal;
 
 pub use access::{Access, LoginSecret};
 pub use counters::Counters;
@@ -110,6 +111,7 @@ pub struct Peers {
     credentials: Option<Arc<Credentials>>,
     access: Access,
     admitted: revocation::Admitted,
+    logins: logins::Seen,
     /// The time that every timeout lasts at least.
     min_timeout: Duration,
     /// The frames received on closed connections.
@@ -181,6 +183,7 @@ impl Peers {
             credentials: None,
             access: Access::default(),
             admitted: revocation::Admitted::default(),
+            logins: logins::Seen::default(),
             min_timeout: Duration::ZERO,
             received: 0,
             rejected: 0,
@@ -204,6 +207,7 @@ impl Peers {
 
     /// Proves and demands these secrets. Must be called before the first tick.
     pub fn use_access(&mut self, access: Access) {
+        self.logins = logins::Seen::new(&access);
         self.access = access;
         self.renew_outbound();
     }
@@ -289,7 +293,7 @@ impl Peers {
         let token = self.free_token()?;
         let credentials = self.credentials.clone();
         let hello = self.hello(peer, self.listeners.first_port);
-        let new = OutboundConnection::new(
+        let mut new = OutboundConnection::new(
             peer,
             attempts,
             token,
@@ -298,6 +302,7 @@ impl Peers {
             self.access.clone(),
             self.min_timeout,
         );
+        new.proves_logins = self.proves_logins_to(peer);
         self.outbound.push(new);
         Some(())
     }
@@ -443,9 +448,7 @@ impl Peers {
             let read = connection.read(is_closed, &self.access, &mut self.read_buffer, deliver);
             let result = match read {
                 Ok(ReadResult::Drained) => return,
-                Ok(ReadResult::Question { bytes, is_proven }) => {
-                    return self.take_question(index, bytes, is_proven);
-                }
+                Ok(ReadResult::Question(bytes)) => return self.take_question(index, bytes),
                 Ok(ReadResult::Hello(hello)) => self.process_hello(index, hello),
                 Ok(ReadResult::BudgetExhausted) => {
                     // Registering the stream again makes the poll report the remaining bytes.
@@ -464,88 +467,12 @@ impl Peers {
     }
 
     /// Hands a connection over to its question.
-    fn take_question(&mut self, index: usize, bytes: Vec<u8>, is_proven: bool) {
-        let Some(InboundConnection { mut stream, .. }) = self.inbound[index].take() else { return };
+    fn take_question(&mut self, index: usize, bytes: Vec<u8>) {
+        let Some(mut caller) = self.inbound[index].take() else { return };
         let has_room = self.questions.len() < MAX_UNIDENTIFIED_CONNECTIONS;
-        if has_room && self.registry.deregister(&mut stream).is_ok() {
-            self.questions.push(Question::new(bytes, stream, is_proven));
+        if has_room && self.registry.deregister(&mut caller.stream).is_ok() {
+            self.questions.push(Question::new(bytes, caller, self.demands_logins()));
         }
-    }
-
-    /// Sends a hello that refuses the other end of an inbound connection.
-    fn refuse(&mut self, index: usize) {
-        let refusal = self.hello(NO_MEMBER, 0);
-        self.inbound[index].iter_mut().for_each(|connection| connection.refuse(refusal));
-    }
-
-    /// Checks a hello. If it is valid, the connection replaces an older one of the same peer.
-    fn process_hello(&mut self, index: usize, hello: Hello) -> Result<(), CloseReason> {
-        hello.check_system(self.order).inspect_err(|_| self.refuse(index))?;
-        if hello.is_question() {
-            self.inbound[index].iter_mut().for_each(|it| it.expect_question(hello));
-            return Ok(());
-        }
-        let Hello { cluster, from, to, .. } = hello;
-        let checked =
-            served::Hello { cluster, from, to }.check(self.cluster, self.me, &self.removed);
-        if checked == Err(Refusal::OtherCluster) {
-            self.last_foreigner = Some((cluster, from));
-        }
-        hello.check_cluster(self.cluster, self.order)?;
-        checked.map_err(|refusal| match refusal {
-            Refusal::OtherCluster => CloseReason::WrongCluster(cluster),
-            Refusal::Removed => {
-                self.refuse(index);
-                CloseReason::Removed(from)
-            }
-            Refusal::WrongRecipient => CloseReason::WrongRecipient(to),
-            Refusal::WrongSender => CloseReason::WrongSender(from),
-        })?;
-        self.check_host(index, hello.from)?;
-        self.connect_back(index, hello)?;
-        let is_old = |connection: &Option<InboundConnection>| {
-            connection.as_ref().is_some_and(|c| c.peer == Some(hello.from))
-        };
-        if let Some(old) = self.inbound.iter().position(is_old) {
-            self.close(old, CloseReason::Replaced);
-        }
-        let own = self.hello(hello.from, 0);
-        match &mut self.inbound[index] {
-            Some(connection) => connection.accept_hello(hello.from, own),
-            None => Ok(()),
-        }
-    }
-
-    /// Checks that the certificate of an inbound connection is meant for this peer.
-    fn check_host(&mut self, index: usize, peer: NodeId) -> Result<(), CloseReason> {
-        let is_wanted = self.credentials.as_ref().is_some_and(|it| it.policy().checks_peer_hosts);
-        let Some(inbound) = self.inbound[index].as_ref().filter(|_| is_wanted) else {
-            return Ok(());
-        };
-        let Some(certificate) = inbound.stream.certificate() else { return Ok(()) };
-        let route = self.routes.iter().find(|(node, _)| *node == peer);
-        let hosts = route.map_or(&[][..], |(_, route)| &route.hosts);
-        let checked = self.host_check.check(hosts, inbound.address.ip(), certificate);
-        checked.map_err(|reason| CloseReason::Io(format!("TLS: {reason}")))
-    }
-
-    /// Opens a connection to the sender of a hello. If this node does not know it, it has joined
-    /// the cluster later.
-    fn connect_back(&mut self, index: usize, hello: Hello) -> Result<(), CloseReason> {
-        if let Some(outbound) = self.outbound.iter_mut().find(|c| c.peer == hello.from) {
-            outbound.retry_now();
-            return Ok(());
-        }
-        let is_possible = hello.from != NO_MEMBER;
-        if is_possible && self.is_on_demand(hello.from) {
-            return Ok(());
-        }
-        let inbound = self.inbound[index].as_ref().filter(|_| is_possible && hello.port > 0);
-        let inbound = inbound.ok_or(CloseReason::WrongSender(hello.from))?;
-        let target = SocketAddr::new(inbound.address.ip(), hello.port).into();
-        let targets = vec![(target, Some(inbound.stream.has_tls()))];
-        let route = Route { targets, hosts: Vec::new() };
-        self.connect(hello.from, &route).ok_or(CloseReason::WrongSender(hello.from))
     }
 
     /// Closes an inbound connection, and counts it as rejected unless a peer merely disconnected.

@@ -13,6 +13,7 @@
 //!
 //! Each timeout is at least the election timeout plus one second.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,7 +23,9 @@ use mio::{Interest, Registry, Token};
 use model::NodeId;
 
 use super::access::Access;
-use super::format::{CloseReason, HELLO, Hello, MAX_FRAME, NO_MEMBER, encode_frame, frames_before};
+use super::format::{
+    CloseReason, HELLO, Hello, MAX_FRAME, NO_MEMBER, PROVES_LOGINS, encode_frame, frames_before,
+};
 use super::proof::{self, Block, Caller, DENIAL, Step};
 use super::route::Attempt;
 use super::stream::PeerStream;
@@ -71,6 +74,25 @@ pub(super) enum StateChange {
     Disconnected(CloseReason),
 }
 
+/// What the last handshake with a peer has shown about the secret of the logins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// There was none.
+    Unknown,
+    /// The peer has this node's secret, and proves it when it connects.
+    SameSecret,
+    /// The peer has another secret, or none.
+    OtherSecret,
+    /// The peer connects without a proof, as earlier releases do.
+    ProvesNothing,
+}
+
+impl Standing {
+    pub fn lacks_secret(self) -> bool {
+        matches!(self, Standing::OtherSecret | Standing::ProvesNothing)
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct OutboundConnection {
     pub peer: NodeId,
@@ -87,6 +109,11 @@ pub(super) struct OutboundConnection {
     access: Access,
     /// The handshake of this attempt, until it is over.
     handshake: Option<Caller>,
+    /// Whether this node proves the secret of its logins, because it has no token.
+    pub proves_logins: bool,
+    pub standing: Standing,
+    /// The ways to connect on which that handshake was cut off, as release 3 does. They omit it.
+    without_handshake: BTreeSet<usize>,
     /// The time that every timeout lasts at least.
     min_timeout: Duration,
     state: State,
@@ -126,6 +153,9 @@ impl OutboundConnection {
             credentials,
             access,
             handshake: None,
+            proves_logins: false,
+            standing: Standing::Unknown,
+            without_handshake: BTreeSet::new(),
             min_timeout,
             state: State::Disconnected(None),
             retry_delay: Duration::ZERO,
@@ -268,7 +298,9 @@ impl OutboundConnection {
             self.close();
             self.retry_now();
         }
-        (self.attempts, self.attempt) = (attempts, 0);
+        self.attempts = attempts;
+        self.attempt = 0;
+        self.without_handshake.clear();
     }
 
     /// Connects at the next tick, because the peer is known to be up.
@@ -282,6 +314,11 @@ impl OutboundConnection {
     /// Drops the connection and its queue, and increases the delay before the next attempt. That
     /// takes the next way to connect, unless this one has worked.
     pub fn close(&mut self) {
+        let is_in_handshake =
+            matches!(self.state, State::AwaitingHello(..)) && self.handshake.is_some();
+        if self.proves_logins && is_in_handshake {
+            self.without_handshake.insert(self.attempt);
+        }
         if !self.is_connected() {
             self.attempt = (self.attempt + 1) % self.attempts.len();
         }
@@ -299,7 +336,8 @@ impl OutboundConnection {
 
     fn connect(&mut self, registry: &Registry) -> Result<(), CloseReason> {
         let Attempt { target, has_tls, has_proof } = &self.attempts[self.attempt];
-        self.handshake = has_proof.then(|| {
+        let proves_logins = self.proves_logins && !self.without_handshake.contains(&self.attempt);
+        self.handshake = (*has_proof || proves_logins).then(|| {
             Caller::new(self.access.keys(), proof::digest(&self.hello, &[]), proof::random())
         });
         self.address = target.address;
@@ -366,13 +404,15 @@ impl OutboundConnection {
                         Step::Unproven if self.access.requires_token() => {
                             return Err(CloseReason::Io(proof::NO_TOKEN.into()));
                         }
-                        Step::Proven | Step::Unproven => {
+                        step @ (Step::Proven | Step::Unproven) => {
                             self.handshake = None;
                             stream.write_short(&self.hello.encode())?;
+                            self.note_handshake(step == Step::Proven);
                         }
                     }
                     continue;
                 }
+                self.note_response(&block)?;
                 self.check_hello(&block)?;
                 let state = std::mem::replace(&mut self.state, State::Disconnected(None));
                 if let State::AwaitingHello(stream, ..) = state {
@@ -386,10 +426,47 @@ impl OutboundConnection {
         }
     }
 
+    fn note_handshake(&mut self, is_proven: bool) {
+        if !self.proves_logins {
+            return;
+        }
+        if !is_proven {
+            self.standing = Standing::OtherSecret;
+        } else if self.standing != Standing::ProvesNothing {
+            // An earlier release passes the handshake too. Only its response tells it apart.
+            self.standing = Standing::SameSecret;
+        }
+    }
+
+    /// Notes whether the peer proves the secret of the logins. Fails if it does, or demands that,
+    /// after this node has omitted the handshake: the next attempt then has one.
+    fn note_response(&mut self, block: &Block) -> Result<(), CloseReason> {
+        if !self.proves_logins {
+            return Ok(());
+        }
+        let response = Hello::decode(block).ok().filter(|hello| hello.from == self.peer);
+        let uses_logins = *block == DENIAL || response.is_some_and(|it| it.port == PROVES_LOGINS);
+        if uses_logins && self.without_handshake.remove(&self.attempt) {
+            self.retry_delay = Duration::ZERO;
+            return Err(CloseReason::Io("the handshake must be repeated".into()));
+        }
+        if uses_logins && self.standing == Standing::ProvesNothing {
+            self.standing = Standing::SameSecret;
+        } else if !uses_logins && response.is_some() {
+            self.standing = Standing::ProvesNothing;
+        }
+        Ok(())
+    }
+
     /// Checks that the hello comes from the expected peer and is addressed to this node.
     fn check_hello(&self, block: &Block) -> Result<(), CloseReason> {
         if *block == DENIAL {
-            return Err(CloseReason::Io("it needs its token: check --peer-token-file".into()));
+            let reason = if self.proves_logins {
+                "it needs its token or its file of logins: compare --peer-token-file and that file"
+            } else {
+                "it needs its token: check --peer-token-file"
+            };
+            return Err(CloseReason::Io(reason.into()));
         }
         let hello = Hello::decode(block)?;
         hello.check_cluster(self.hello.cluster, self.hello.order)?;

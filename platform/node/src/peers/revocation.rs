@@ -31,6 +31,7 @@ impl Peers {
         if self.admitted.next_look.is_some_and(|at| now < at) {
             return;
         }
+        self.review_logins();
         let tokens = self.access.token.as_ref().map(Token::accepted).unwrap_or_default();
         let withdrawals = self.credentials.as_ref().map_or(0, |it| it.withdrawals());
         let is_revoked = withdrawals > self.admitted.withdrawals

@@ -13,7 +13,13 @@ fn hello(version: u32, cluster_id: u64, from: u16, to: u16) -> Vec<u8> {
     hello_with_port(version, cluster_id, from, to, 0)
 }
 
-fn hello_with_port(version: u32, cluster_id: u64, from: u16, to: u16, port: u16) -> Vec<u8> {
+pub(super) fn hello_with_port(
+    version: u32,
+    cluster_id: u64,
+    from: u16,
+    to: u16,
+    port: u16,
+) -> Vec<u8> {
     let mut bytes = b"SYNODPER".to_vec();
     bytes.extend(version.to_le_bytes());
     bytes.extend(from.to_le_bytes());
@@ -27,13 +33,13 @@ fn hello_with_port(version: u32, cluster_id: u64, from: u16, to: u16, port: u16)
 }
 
 /// Encodes a frame as `peers/format.rs` describes it.
-fn frame(payload: &[u8]) -> Vec<u8> {
+pub(super) fn frame(payload: &[u8]) -> Vec<u8> {
     let length = (payload.len() as u32).to_le_bytes();
     let sum = crc32c::crc32c_append(crc32c::crc32c(&length), payload);
     [&sum.to_le_bytes()[..], &length, payload].concat()
 }
 
-fn connect(cluster: &TestCluster, bytes: &[u8]) -> TcpStream {
+pub(super) fn connect(cluster: &TestCluster, bytes: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(cluster.addresses[0]).unwrap();
     stream.write_all(bytes).unwrap();
     stream.set_nonblocking(true).unwrap();
@@ -41,7 +47,7 @@ fn connect(cluster: &TestCluster, bytes: &[u8]) -> TcpStream {
 }
 
 /// Returns whether the node has closed the connection, after reading what it sent before.
-fn is_closed(stream: &mut TcpStream) -> bool {
+pub(super) fn is_closed(stream: &mut TcpStream) -> bool {
     match stream.read(&mut [0; 64]) {
         Ok(count) => count == 0,
         Err(error) => error.kind() != ErrorKind::WouldBlock,

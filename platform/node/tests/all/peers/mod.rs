@@ -2,6 +2,7 @@
 
 mod exchange;
 mod invalid_connections;
+mod logins;
 mod pins;
 mod tokens;
 

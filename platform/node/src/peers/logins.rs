@@ -1,0 +1,124 @@
+//! Keeps strangers from posing as members where clients must log in, but the nodes have neither a
+//! token nor certificates. The members then prove the secret of the logins to each other.
+//!
+//! A rightful member may be unable to: it runs an earlier release, or its copy of the file differs
+//! while an operator replaces the copies one by one. So a node admits callers without a proof while
+//! it knows of such a member. It does not believe a caller about that. It learns it on its own
+//! connection to the address that the cluster lists for the member, which a stranger cannot answer.
+//!
+//! Workers prove nothing: a node has no lasting connection to them, on which it could learn what
+//! they can do.
+
+use model::NodeId;
+
+use super::Peers;
+use super::access::{Access, Fingerprint};
+use super::format::CloseReason;
+use super::inbound::InboundConnection;
+use super::outbound::Standing;
+
+/// The reason why a caller without the secret is refused.
+pub(super) const NO_SECRET: &str = "it proves neither a token nor this node's file of logins";
+
+/// The state of the logins at the last look.
+#[derive(Debug, Default)]
+pub(super) struct Seen {
+    secret: Option<Fingerprint>,
+    /// The member for whose sake the port was open.
+    open_for: Option<NodeId>,
+}
+
+impl Seen {
+    pub fn new(access: &Access) -> Seen {
+        Seen { secret: access.login_fingerprint(), open_for: None }
+    }
+}
+
+impl Peers {
+    /// Returns whether this node and a peer prove the secret of the logins to each other.
+    pub(super) fn proves_logins_to(&self, peer: NodeId) -> bool {
+        self.relies_on_logins() && !self.is_on_demand(peer)
+    }
+
+    /// Returns whether every member has to prove the secret of the logins now.
+    pub(super) fn demands_logins(&self) -> bool {
+        self.relies_on_logins() && self.member_without_secret().is_none()
+    }
+
+    /// Ends the connections whose handshakes are out of date, and logs when the port opens.
+    pub(super) fn review_logins(&mut self) {
+        if !self.relies_on_logins() {
+            return;
+        }
+        let open_for = self.member_without_secret();
+        if std::mem::replace(&mut self.logins.open_for, open_for) != open_for {
+            log_change(open_for);
+        }
+        if open_for.is_none() {
+            return self.close_unproven();
+        }
+        // After a change of this node's copy, the handshakes that have failed may succeed.
+        let secret = self.access.login_fingerprint();
+        let has_changed = std::mem::replace(&mut self.logins.secret, secret) != secret;
+        if has_changed {
+            self.close_unproven();
+        }
+        let reason = CloseReason::Io("a file of logins has changed".into());
+        for index in 0..self.outbound.len() {
+            let connection = &self.outbound[index];
+            if connection.standing != Standing::OtherSecret {
+                continue;
+            }
+            if !connection.is_connected() {
+                // The peer refuses this node until it repeats its own handshake, and sees that fail.
+                let peer = Some(connection.peer);
+                self.close_callers(&reason, |caller| caller.peer == peer && caller.is_proven);
+            } else if has_changed {
+                self.disconnect(index, reason.clone());
+            }
+        }
+    }
+
+    fn relies_on_logins(&self) -> bool {
+        let has_certificates =
+            self.credentials.as_ref().is_some_and(|it| it.requires_certificates());
+        self.access.login_secret.is_some() && self.access.token.is_none() && !has_certificates
+    }
+
+    /// Returns a listed member that could not prove the secret when this node last reached it.
+    fn member_without_secret(&self) -> Option<NodeId> {
+        let lacking = self.outbound.iter().filter(|connection| connection.standing.lacks_secret());
+        let is_listed = |peer: &NodeId| self.routes.iter().any(|(listed, _)| listed == peer);
+        lacking.map(|connection| connection.peer).find(is_listed)
+    }
+
+    fn close_unproven(&mut self) {
+        for index in 0..self.inbound.len() {
+            if let Some(InboundConnection { peer: Some(peer), is_proven: false, .. }) =
+                self.inbound[index]
+                && self.proves_logins_to(peer)
+            {
+                self.close(index, CloseReason::Io(NO_SECRET.into()));
+            }
+        }
+    }
+
+    fn close_callers(&mut self, reason: &CloseReason, chosen: impl Fn(&InboundConnection) -> bool) {
+        for index in 0..self.inbound.len() {
+            if self.inbound[index].as_ref().is_some_and(&chosen) {
+                self.close(index, reason.clone());
+            }
+        }
+    }
+}
+
+fn log_change(open_for: Option<NodeId>) {
+    match open_for {
+        Some(member) => tracing::warn!(
+            event = "peer-port",
+            "{member} has another file of logins or an earlier release, so anybody who reaches the \
+             peer port can pose as a member. Make the files identical, or use --peer-token-file"
+        ),
+        None => tracing::info!(event = "peer-port", "members must prove the file of logins again"),
+    }
+}

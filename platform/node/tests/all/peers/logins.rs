@@ -1,0 +1,144 @@
+//! Members that have no token, and prove the secret of their logins instead.
+
+use std::io::{Read, Write};
+use std::net::TcpListener;
+use std::{fs, thread};
+
+use model::NodeId;
+use net::Token;
+use node::peers::{Access, LoginSecret};
+use node::{Address, Engine};
+
+use super::invalid_connections::{connect, frame, hello_with_port, is_closed};
+use super::{CLUSTER, TIMEOUT, TestCluster};
+
+fn with_password(password: &str) -> Access {
+    let mut access = Access::default();
+    access.login_secret = Some(LoginSecret::Password(password.into()));
+    access
+}
+
+fn start(cluster: &mut TestCluster, index: usize, access: Access) {
+    cluster.start(index);
+    cluster.node(index).use_access(access);
+}
+
+/// Waits until the first two nodes receive new frames from each other.
+fn talk(cluster: &mut TestCluster) {
+    cluster.received.iter_mut().for_each(Vec::clear);
+    cluster.until("frames arrive in both directions", |cluster| {
+        cluster.send(0, 1, b"there");
+        cluster.send(1, 0, b"back");
+        cluster.received[..2].iter().all(|frames| !frames.is_empty())
+    });
+}
+
+/// Returns whether the first node takes a frame from a caller who only claims a number.
+fn admits_unproven(cluster: &mut TestCluster, number: u16) -> bool {
+    let hello = hello_with_port(1, CLUSTER, number, 0, ports::reserve_address().port());
+    let mut stream = connect(cluster, &[hello, frame(b"unproven")].concat());
+    let expected = (NodeId(number), b"unproven".to_vec());
+    cluster.received[0].clear();
+    cluster.until("the caller is admitted or refused", |cluster| {
+        cluster.received[0].contains(&expected) || is_closed(&mut stream)
+    });
+    cluster.received[0].contains(&expected)
+}
+
+#[test]
+fn a_stranger_cannot_pose_as_a_running_a_stopped_or_a_new_member() {
+    let mut cluster = TestCluster::new(3);
+    (0..2).for_each(|index| start(&mut cluster, index, with_password("a")));
+    talk(&mut cluster);
+    for number in [1, 2, 7] {
+        assert!(!admits_unproven(&mut cluster, number), "n{number}");
+    }
+    talk(&mut cluster);
+}
+
+#[test]
+fn members_talk_whatever_their_logins_are() {
+    let mut switching = with_password("a");
+    switching.token = Some(Token::fixed("token"));
+    switching.allows_no_token = true;
+    for other in [with_password("a"), with_password("b"), Access::default(), switching] {
+        let mut cluster = TestCluster::new(2);
+        start(&mut cluster, 0, with_password("a"));
+        start(&mut cluster, 1, other);
+        talk(&mut cluster);
+    }
+}
+
+#[test]
+fn the_port_is_open_only_while_the_files_differ() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = ["first", "second"].map(|name| folder.path().join(name));
+    let mut cluster = TestCluster::new(2);
+    for (index, file) in files.iter().enumerate() {
+        fs::write(file, "old").unwrap();
+        let mut access = Access::default();
+        access.login_secret = Some(LoginSecret::File(file.clone()));
+        start(&mut cluster, index, access);
+    }
+    talk(&mut cluster);
+    fs::write(&files[1], "new").unwrap();
+    // Only the connection to the second node is opened again, so that node sees no difference.
+    let route = (NodeId(0), cluster.addresses[0].into());
+    cluster.node(1).set_removed(vec![NodeId(0)]);
+    cluster.node(1).set_removed(Vec::new());
+    cluster.node(1).set_peers(&[route]);
+    cluster.until("the port is open", |cluster| admits_unproven(cluster, 7));
+    talk(&mut cluster);
+
+    let mut stranger = connect(&cluster, &hello_with_port(1, CLUSTER, 8, 0, 1));
+    cluster.until("the stranger is admitted", |cluster| cluster.node(0).counters().accepted == 2);
+    fs::write(&files[0], "new").unwrap();
+    cluster.until("the port is closed", |cluster| !admits_unproven(cluster, 7));
+    cluster.until("the stranger is disconnected", |_| is_closed(&mut stranger));
+    talk(&mut cluster);
+}
+
+#[test]
+fn a_member_of_an_earlier_release_is_admitted_until_it_is_upgraded() {
+    let mut cluster = TestCluster::new(2);
+    let listener = TcpListener::bind(cluster.addresses[1]).unwrap();
+    // Release 3 closes a connection that begins with a handshake.
+    let earlier = thread::spawn(move || {
+        loop {
+            let (mut stream, _) = listener.accept().unwrap();
+            let mut first = [0; 32];
+            stream.read_exact(&mut first).unwrap();
+            if first.starts_with(b"SYNODPER") {
+                stream.write_all(&hello_with_port(1, CLUSTER, 1, 0, 0)).unwrap();
+                return stream;
+            }
+        }
+    });
+    start(&mut cluster, 0, with_password("a"));
+    cluster.until("it is reached", |cluster| cluster.node(0).is_connected(NodeId(1)));
+    assert!(admits_unproven(&mut cluster, 1));
+
+    drop(earlier.join().unwrap());
+    start(&mut cluster, 1, with_password("a"));
+    talk(&mut cluster);
+    assert!(!admits_unproven(&mut cluster, 1));
+}
+
+#[test]
+fn a_question_without_the_secret_is_not_taken_for_that_of_a_member() {
+    let mut cluster = TestCluster::new(1);
+    start(&mut cluster, 0, with_password("a"));
+    let address = Address::from(cluster.addresses[0]);
+    for (password, expected) in [("a", true), ("b", false)] {
+        let ask = || with_password(password).ask(&address, None, Engine::default(), b"?", TIMEOUT);
+        thread::scope(|scope| {
+            scope.spawn(ask);
+            let mut verdict = None;
+            cluster.until("the question arrives", |cluster| {
+                verdict = cluster.node(0).take_questions().next().map(|it| it.may_be_from_member());
+                verdict.is_some()
+            });
+            assert_eq!(verdict, Some(expected));
+        });
+    }
+}
