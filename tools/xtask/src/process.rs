@@ -31,6 +31,8 @@ pub fn command(program: impl AsRef<OsStr>, words: &str) -> Command {
             command.env_remove(name);
         }
     }
+    // Cargo sets this for the compiler, but it would also change a peer with jemalloc, as Redis.
+    command.env_remove("MALLOC_CONF");
     command
 }
 

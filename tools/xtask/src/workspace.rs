@@ -43,10 +43,6 @@ pub fn metadata() -> Result<Value> {
 
 /// Runs a command of Cargo with [`AS_JSON`], and returns the descriptions of what it has built.
 pub fn artifacts(cargo: &mut Command) -> Result<Vec<Value>> {
-    // The compiler's allocator is faster with huge pages, which Linux often gives only on request.
-    if Path::new("/sys/kernel/mm/transparent_hugepage").exists() {
-        cargo.env("MALLOC_CONF", "thp:always,metadata_thp:always");
-    }
     let result = cargo.stderr(Stdio::inherit()).capture()?;
     ensure!(result.status.success(), "the build has failed ({})", result.status);
     let messages = result.out.lines().flat_map(serde_json::from_str::<Value>);
