@@ -9,6 +9,7 @@ mod ci;
 mod compat;
 mod conformance;
 mod deployment;
+mod descendants;
 mod dist;
 mod drill;
 mod fuzz;
@@ -63,7 +64,18 @@ enum Chore {
 }
 
 fn main() -> ExitCode {
-    let result = match Chore::parse() {
+    match run(Chore::parse()) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run(chore: Chore) -> anyhow::Result<()> {
+    descendants::kill_on_termination()?;
+    match chore {
         Chore::Ci(ci) => ci.run(),
         Chore::Gate(gate) => gate.run(),
         Chore::Test(test) => test.run(),
@@ -77,12 +89,5 @@ fn main() -> ExitCode {
         Chore::Dist(dist) => dist.run(),
         Chore::Walkthrough(walkthrough) => walkthrough.run(),
         Chore::Manual => manual::run(),
-    };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::FAILURE
-        }
     }
 }

@@ -6,10 +6,11 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Pid;
 use tempfile::NamedTempFile;
 use wait_timeout::ChildExt;
 
+use crate::descendants::kill_tree;
 use crate::process::command;
 
 /// Runs its arguments. The last line of `times` is the CPU time of the shell's descendants.
@@ -85,28 +86,6 @@ impl Ending {
     }
 }
 
-/// Kills a process and its descendants. A process group would not do: nodes have groups of their
-/// own, and Ctrl-C would not reach it.
-fn kill_tree(root: Pid) {
-    // A stopped process starts no further child. A signal fails only if the process is gone.
-    let _ = kill_process(root, Signal::STOP);
-    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let pid = entry.file_name().to_str().and_then(|name| Pid::from_raw(name.parse().ok()?));
-        if let Some(pid) = pid
-            && parent_of(pid) == Some(root)
-        {
-            kill_tree(pid);
-        }
-    }
-    let _ = kill_process(root, Signal::KILL);
-}
-
-fn parent_of(pid: Pid) -> Option<Pid> {
-    let status = fs::read_to_string(format!("/proc/{}/status", pid.as_raw_nonzero())).ok()?;
-    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
-    Pid::from_raw(parent.trim().parse().ok()?)
-}
-
 /// Adds the times in user and kernel mode of a line such as `1m2.5s 0m0.5s`.
 fn parse_times(line: &str) -> Option<f64> {
     let seconds = |time: &str| {
@@ -118,9 +97,6 @@ fn parse_times(line: &str) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{BufRead, BufReader};
-    use std::process::Stdio;
-
     use super::*;
 
     #[test]
@@ -133,16 +109,5 @@ mod tests {
         assert_eq!(run("true", 60), Ending::Passed);
         assert_eq!(run("kill -9 $$", 60), Ending::Failed);
         assert_eq!(run("sleep 60", 0), Ending::Hung);
-    }
-
-    #[test]
-    fn no_descendant_survives() {
-        let line = "( (echo started; sleep 60; echo survived); true ); true";
-        let mut shell = command("sh", "-c").arg(line).stdout(Stdio::piped()).spawn().unwrap();
-        let mut lines = BufReader::new(shell.stdout.take().unwrap()).lines().map(Result::unwrap);
-        assert_eq!(lines.next().unwrap(), "started");
-        kill_tree(Pid::from_child(&shell));
-        shell.wait().unwrap();
-        assert_eq!(lines.next(), None);
     }
 }
