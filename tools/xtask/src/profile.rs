@@ -10,7 +10,7 @@ use crate::workspace::{AS_JSON, artifacts, cargo, metadata, target};
 
 /// The crates that stay optimised in the quick build: small ones through which every run passes,
 /// cryptography, and Lua's bindings, whose limits of nesting assume small stack frames.
-const ALWAYS_OPTIMISED: &[&str] = &["model", "monitors", "signatures", "dynamo-scripts"];
+const ALWAYS_OPTIMISED: &[&str] = &["model", "monitors", "storage", "signatures", "dynamo-scripts"];
 
 #[derive(Clone, Copy)]
 pub enum Profile {
