@@ -81,7 +81,7 @@ pub fn only_reads_members(question: &[u8]) -> bool {
 
 /// Returns whether a question of the platform is no command of an operator. The search for a member
 /// that has moved, and the reports for a console, are traffic between members, which may share no
-/// file of logins. The search believes only those whom the node would admit as members.
+/// file of logins. The search ignores the addresses of a sender that no member can be.
 fn needs_no_login(question: &[u8]) -> bool {
     only_reads_members(question)
         || workers::only_reads_workers(question)

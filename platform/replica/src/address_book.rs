@@ -3,7 +3,7 @@
 //! A member publishes its address through the log, but needs a connection from the leader for that.
 //! So a node that lacks a connection in either direction exchanges [`Whereabouts`] with the others.
 //! An address that it learns is a *detour*, which it tries besides the listed ones. That needs no
-//! majority. A wrong detour is harmless, because each connection names its cluster and recipient.
+//! majority. A mistaken detour is harmless, as each connection names its cluster and recipient.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

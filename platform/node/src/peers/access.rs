@@ -87,7 +87,7 @@ impl Access {
         if !has_logins || self.token.is_some() || checks_certificates {
             return None;
         }
-        Some(if self.login_secret.is_some() {
+        Some(if self.login_secret.as_ref().is_some_and(LoginSecret::is_usable) {
             "only the file of logins protects the peer port, and only while all members have \
              identical copies and there are no workers. Give all nodes --peer-token-file or \
              --peer-cert-file"

@@ -19,13 +19,6 @@ impl Peers {
             return Ok(());
         }
         let Hello { cluster, from, to, .. } = hello;
-        let proves_logins = self.proves_logins_to(from);
-        if proves_logins
-            && self.demands_logins()
-            && let Some(caller) = self.inbound[index].as_mut().filter(|it| !it.is_proven)
-        {
-            return Err(caller.deny(logins::NO_SECRET));
-        }
         let checked =
             served::Hello { cluster, from, to }.check(self.cluster, self.me, &self.removed);
         if checked == Err(Refusal::OtherCluster) {
@@ -41,6 +34,14 @@ impl Peers {
             Refusal::WrongRecipient => CloseReason::WrongRecipient(to),
             Refusal::WrongSender => CloseReason::WrongSender(from),
         })?;
+        // A removed member and one of another cluster may lack the secret, and still count above.
+        let proves_logins = self.proves_logins_to(from);
+        if proves_logins
+            && self.demands_logins()
+            && let Some(caller) = self.inbound[index].as_mut().filter(|it| !it.is_proven)
+        {
+            return Err(caller.deny(logins::NO_SECRET));
+        }
         self.check_host(index, hello.from)?;
         self.connect_back(index, hello)?;
         let is_old = |connection: &Option<InboundConnection>| {

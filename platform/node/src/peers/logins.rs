@@ -4,7 +4,7 @@
 //! A rightful member may be unable to: it runs an earlier release, or its copy of the file differs
 //! while an operator replaces the copies one by one. So a node admits callers without a proof while
 //! it knows of such a member. It does not believe a caller about that. It learns it on its own
-//! connection to the address that the cluster lists for the member, which a stranger cannot answer.
+//! connection to the address that the cluster lists for the member.
 //!
 //! Workers prove nothing: a node has no lasting connection to them, on which it could learn what
 //! they can do.
@@ -15,22 +15,22 @@ use super::Peers;
 use super::access::{Access, Fingerprint};
 use super::format::CloseReason;
 use super::inbound::InboundConnection;
-use super::outbound::Standing;
+use super::outbound::PeerSecret;
 
 /// The reason why a caller without the secret is refused.
 pub(super) const NO_SECRET: &str = "it proves neither a token nor this node's file of logins";
 
 /// The state of the logins at the last look.
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct LoginState {
     secret: Option<Fingerprint>,
     /// The member for whose sake the port was open.
     open_for: Option<NodeId>,
 }
 
-impl Seen {
-    pub fn new(access: &Access) -> Seen {
-        Seen { secret: access.login_fingerprint(), open_for: None }
+impl LoginState {
+    pub fn new(access: &Access) -> LoginState {
+        LoginState { secret: access.login_fingerprint(), open_for: None }
     }
 }
 
@@ -55,6 +55,8 @@ impl Peers {
             log_change(open_for);
         }
         if open_for.is_none() {
+            // These lead to callers that the open port has admitted, and that no list has.
+            self.outbound.retain(|connection| !connection.secret.is_lacking());
             return self.close_unproven();
         }
         // After a change of this node's copy, the handshakes that have failed may succeed.
@@ -65,14 +67,18 @@ impl Peers {
         }
         let reason = CloseReason::Io("a file of logins has changed".into());
         for index in 0..self.outbound.len() {
-            let connection = &self.outbound[index];
-            if connection.standing != Standing::OtherSecret {
+            let connection = &mut self.outbound[index];
+            if connection.secret != PeerSecret::Other {
                 continue;
             }
-            if !connection.is_connected() {
+            if std::mem::take(&mut connection.was_denied) {
                 // The peer refuses this node until it repeats its own handshake, and sees that fail.
                 let peer = Some(connection.peer);
-                self.close_callers(&reason, |caller| caller.peer == peer && caller.is_proven);
+                let is_stale = |caller: &InboundConnection| caller.peer == peer && caller.is_proven;
+                let stale = self.inbound.iter().position(|it| it.as_ref().is_some_and(is_stale));
+                if let Some(stale) = stale {
+                    self.close(stale, reason.clone());
+                }
             } else if has_changed {
                 self.disconnect(index, reason.clone());
             }
@@ -87,7 +93,7 @@ impl Peers {
 
     /// Returns a listed member that could not prove the secret when this node last reached it.
     fn member_without_secret(&self) -> Option<NodeId> {
-        let lacking = self.outbound.iter().filter(|connection| connection.standing.lacks_secret());
+        let lacking = self.outbound.iter().filter(|connection| connection.secret.is_lacking());
         let is_listed = |peer: &NodeId| self.routes.iter().any(|(listed, _)| listed == peer);
         lacking.map(|connection| connection.peer).find(is_listed)
     }
@@ -102,22 +108,15 @@ impl Peers {
             }
         }
     }
-
-    fn close_callers(&mut self, reason: &CloseReason, chosen: impl Fn(&InboundConnection) -> bool) {
-        for index in 0..self.inbound.len() {
-            if self.inbound[index].as_ref().is_some_and(&chosen) {
-                self.close(index, reason.clone());
-            }
-        }
-    }
 }
 
 fn log_change(open_for: Option<NodeId>) {
     match open_for {
         Some(member) => tracing::warn!(
             event = "peer-port",
-            "{member} has another file of logins or an earlier release, so anybody who reaches the \
-             peer port can pose as a member. Make the files identical, or use --peer-token-file"
+            "{member} does not prove this node's file of logins, so anybody who reaches the peer \
+             port can pose as a member. Make the files identical, or finish the upgrade or the \
+             switch to --peer-token-file"
         ),
         None => tracing::info!(event = "peer-port", "members must prove the file of logins again"),
     }

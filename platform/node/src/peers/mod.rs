@@ -111,7 +111,7 @@ pub struct Peers {
     credentials: Option<Arc<Credentials>>,
     access: Access,
     admitted: revocation::Admitted,
-    logins: logins::Seen,
+    logins: logins::LoginState,
     /// The time that every timeout lasts at least.
     min_timeout: Duration,
     /// The frames received on closed connections.
@@ -183,7 +183,7 @@ impl Peers {
             credentials: None,
             access: Access::default(),
             admitted: revocation::Admitted::default(),
-            logins: logins::Seen::default(),
+            logins: logins::LoginState::default(),
             min_timeout: Duration::ZERO,
             received: 0,
             rejected: 0,
@@ -207,7 +207,7 @@ impl Peers {
 
     /// Proves and demands these secrets. Must be called before the first tick.
     pub fn use_access(&mut self, access: Access) {
-        self.logins = logins::Seen::new(&access);
+        self.logins = logins::LoginState::new(&access);
         self.access = access;
         self.renew_outbound();
     }
@@ -371,7 +371,7 @@ impl Peers {
     /// time.
     pub fn tick(&mut self, now: Instant) -> Option<Instant> {
         self.events.tick(now);
-        self.close_if_revoked(now);
+        self.review_credentials(now);
         self.outbound.retain(|connection| connection.is_connected() || !connection.is_leaving);
         let mut next = self.listeners.tick(now, &self.registry, &mut self.events);
         let mut schedule = |at: Option<Instant>| next = next.into_iter().chain(at).min();

@@ -76,20 +76,20 @@ pub(super) enum StateChange {
 
 /// What the last handshake with a peer has shown about the secret of the logins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum PeerSecret {
     /// There was none.
     Unknown,
     /// The peer has this node's secret, and proves it when it connects.
-    SameSecret,
+    Same,
     /// The peer has another secret, or none.
-    OtherSecret,
+    Other,
     /// The peer connects without a proof, as earlier releases do.
-    ProvesNothing,
+    NeverProven,
 }
 
-impl Standing {
-    pub fn lacks_secret(self) -> bool {
-        matches!(self, Standing::OtherSecret | Standing::ProvesNothing)
+impl PeerSecret {
+    pub fn is_lacking(self) -> bool {
+        matches!(self, PeerSecret::Other | PeerSecret::NeverProven)
     }
 }
 
@@ -111,8 +111,11 @@ pub(super) struct OutboundConnection {
     handshake: Option<Caller>,
     /// Whether this node proves the secret of its logins, because it has no token.
     pub proves_logins: bool,
-    pub standing: Standing,
-    /// The ways to connect on which that handshake was cut off, as release 3 does. They omit it.
+    pub secret: PeerSecret,
+    /// Whether the peer has demanded a secret since the caller last cleared this.
+    pub was_denied: bool,
+    /// The ways to connect on which the peer has not finished the handshake. It may run release 3,
+    /// so the next attempt there begins with the hello.
     without_handshake: BTreeSet<usize>,
     /// The time that every timeout lasts at least.
     min_timeout: Duration,
@@ -154,7 +157,8 @@ impl OutboundConnection {
             access,
             handshake: None,
             proves_logins: false,
-            standing: Standing::Unknown,
+            secret: PeerSecret::Unknown,
+            was_denied: false,
             without_handshake: BTreeSet::new(),
             min_timeout,
             state: State::Disconnected(None),
@@ -431,10 +435,10 @@ impl OutboundConnection {
             return;
         }
         if !is_proven {
-            self.standing = Standing::OtherSecret;
-        } else if self.standing != Standing::ProvesNothing {
+            self.secret = PeerSecret::Other;
+        } else if self.secret != PeerSecret::NeverProven {
             // An earlier release passes the handshake too. Only its response tells it apart.
-            self.standing = Standing::SameSecret;
+            self.secret = PeerSecret::Same;
         }
     }
 
@@ -444,16 +448,18 @@ impl OutboundConnection {
         if !self.proves_logins {
             return Ok(());
         }
-        let response = Hello::decode(block).ok().filter(|hello| hello.from == self.peer);
-        let uses_logins = *block == DENIAL || response.is_some_and(|it| it.port == PROVES_LOGINS);
+        self.was_denied = *block == DENIAL;
+        let is_welcome = |hello: &Hello| hello.from == self.peer && hello.to == self.hello.from;
+        let response = Hello::decode(block).ok().filter(is_welcome);
+        let uses_logins = self.was_denied || response.is_some_and(|it| it.port == PROVES_LOGINS);
         if uses_logins && self.without_handshake.remove(&self.attempt) {
-            self.retry_delay = Duration::ZERO;
+            self.retry_delay = MIN_RETRY_DELAY;
             return Err(CloseReason::Io("the handshake must be repeated".into()));
         }
-        if uses_logins && self.standing == Standing::ProvesNothing {
-            self.standing = Standing::SameSecret;
+        if uses_logins && self.secret == PeerSecret::NeverProven {
+            self.secret = PeerSecret::Same;
         } else if !uses_logins && response.is_some() {
-            self.standing = Standing::ProvesNothing;
+            self.secret = PeerSecret::NeverProven;
         }
         Ok(())
     }

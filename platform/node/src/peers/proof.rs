@@ -17,7 +17,7 @@
 //! caller, 1 for the listener. Later frames are not signed. A listener refuses a request that lacks
 //! a required proof with 32 bytes that begin with `SYNODDEN`. The empty question needs no proof.
 //!
-//! An earlier version closes the connection after the opening. A caller that does not require the
+//! Release 3 closes the connection after the opening. A caller that does not require the
 //! token then connects again without it.
 
 use aws_lc_rs::digest::{self, SHA256};

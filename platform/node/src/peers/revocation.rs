@@ -27,7 +27,8 @@ impl std::fmt::Debug for Admitted {
 }
 
 impl Peers {
-    pub(super) fn close_if_revoked(&mut self, now: Instant) {
+    /// Looks at the tokens, the certificates and the logins, if their turn has come.
+    pub(super) fn review_credentials(&mut self, now: Instant) {
         if self.admitted.next_look.is_some_and(|at| now < at) {
             return;
         }

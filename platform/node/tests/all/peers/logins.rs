@@ -125,6 +125,16 @@ fn a_member_of_an_earlier_release_is_admitted_until_it_is_upgraded() {
 }
 
 #[test]
+fn a_removed_member_learns_that_even_with_another_secret() {
+    let mut cluster = TestCluster::new(2);
+    start(&mut cluster, 0, with_password("a"));
+    cluster.node(0).set_peers(&[]);
+    cluster.node(0).set_removed(vec![NodeId(1)]);
+    start(&mut cluster, 1, with_password("b"));
+    cluster.until("it knows", |cluster| cluster.node(1).removed_by() == Some(NodeId(0)));
+}
+
+#[test]
 fn a_question_without_the_secret_is_not_taken_for_that_of_a_member() {
     let mut cluster = TestCluster::new(1);
     start(&mut cluster, 0, with_password("a"));
