@@ -4,13 +4,23 @@
 //! also gets the versions that the same transaction has replaced. Such transactions are rare, so
 //! each keeps a copy of all its events here. Checksums do not cover that copy, and thus stay equal
 //! to those of members that run release 4.
+//!
+//! Such members must also be able to receive a state, and they know no part for these events. But
+//! they ignore a list of changes that has a negative revision. So a part carries each event as a
+//! change of revision -1, with the event in postcard's format in place of the key.
+
+use alloc::vec::Vec;
 
 use storage::tree::{NewEntry, Numbers, Position, Tree};
 
+use super::change_list::ChangeList;
 use super::reply::KeyValue;
 
 /// The maximum size of a block in bytes.
 const BLOCK_SIZE: usize = 4096;
+
+/// The revision that marks a change in a part as an event.
+const EVENT_MARK: i64 = -1;
 
 /// The events by revision and index. A clone takes constant time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -40,10 +50,18 @@ impl Rewrites {
             self.last_count = 0;
         }
         let name = Numbers::from([self.last_revision, self.last_count]);
-        let value = &postcard::to_allocvec(&(self.last_count, event))
-            .expect("Every sequence has a known length.");
+        let value = &encode(&(self.last_count, event));
         self.events.insert(NewEntry { value, ..NewEntry::bound(position(&name)) });
         self.last_count += 1;
+    }
+
+    /// Appends the events of a part. Only a faulty node sends a malformed one, which is ignored.
+    pub fn extend(&mut self, list: &ChangeList) {
+        for (_, _, bytes) in list.iter() {
+            if let Ok(event) = postcard::from_bytes(bytes) {
+                self.push(&event);
+            }
+        }
     }
 
     /// Returns the events from a revision and an index on, each with its index.
@@ -60,6 +78,20 @@ impl Rewrites {
             self.events.remove_before(position(&Numbers::from([revision, 0])));
         }
     }
+}
+
+/// Appends an event to the list of a part.
+pub fn add_to_list(list: &mut ChangeList, index: i64, event: &KeyValue) {
+    list.push(EVENT_MARK, index, &encode(event));
+}
+
+/// Returns whether the list of a part has events instead of changes.
+pub fn are_in_list(list: &ChangeList) -> bool {
+    list.iter().next().is_some_and(|(revision, _, _)| revision == EVENT_MARK)
+}
+
+fn encode(value: &impl serde::Serialize) -> Vec<u8> {
+    postcard::to_allocvec(value).expect("Every sequence has a known length.")
 }
 
 fn position(name: &Numbers) -> Position<'_> {

@@ -12,7 +12,7 @@ use super::auth::Auth;
 use super::change_list::ChangeList;
 use super::leases::Lease;
 use super::replies::KeptReply;
-use super::reply::KeyValue;
+use super::rewrites;
 use super::store::{Steps, Store};
 use super::version::Version;
 use super::version_list::{IndexedVersionList, VersionList};
@@ -57,7 +57,7 @@ pub(super) struct StorePart {
 enum Content {
     /// Versions of keys, including deletions.
     Versions(VersionList),
-    /// Changes since the last compaction.
+    /// Changes since the last compaction, or [rewrites](super::rewrites) in the form of changes.
     Changes(ChangeList),
     /// Leases: the id, the time for which it was granted, and the time at which it expires. Their
     /// keys are known from the versions.
@@ -68,8 +68,6 @@ enum Content {
     Replies(Vec<KeptReply>),
     /// The alarms. This part exists only while there are any, because earlier versions lack it.
     Alarms(Vec<Alarm>),
-    /// The events of revisions that have changed a key twice. Release 4 lacks this part.
-    Rewrites(Vec<KeyValue>),
 }
 
 /// The place of an item in the state, as bytes: one for the kind, the revision, and the rest of the
@@ -171,18 +169,18 @@ impl Store {
     }
 
     fn rewrites_from(&self, revision: i64, index: i64, limit: usize) -> (Content, Option<Bytes>) {
-        let mut events = Vec::new();
+        let mut events = ChangeList::default();
         let mut size = 0;
         for (index, event) in self.rewrites.starting_at(revision, index) {
             if size >= limit {
                 let next = place(REWRITES, event.mod_revision, &index.to_be_bytes());
-                return (Content::Rewrites(events), Some(next));
+                return (Content::Changes(events), Some(next));
             }
             size += ITEM_SIZE + event.key.len() + event.value.len();
-            events.push(event);
+            rewrites::add_to_list(&mut events, index, &event);
         }
         let has_leases = self.leases.from(0).next().is_some();
-        (Content::Rewrites(events), has_leases.then(|| place(2, 0, &[])).or(self.first_reply()))
+        (Content::Changes(events), has_leases.then(|| place(2, 0, &[])).or(self.first_reply()))
     }
 
     fn leases_from(&self, id: i64, size: usize) -> (Content, Option<Bytes>) {
@@ -218,12 +216,12 @@ impl Store {
             | Content::IndexedVersions(IndexedVersionList(versions)) => {
                 self.insert_versions(versions)
             }
+            Content::Changes(list) if rewrites::are_in_list(&list) => self.rewrites.extend(&list),
             Content::Changes(changes) => self.changes.extend(&changes),
             Content::Leases(leases) => leases.into_iter().for_each(|(id, ttl, expires_at)| {
                 self.leases.insert(Lease { id, ttl, expires_at });
             }),
             Content::Replies(replies) => replies.iter().for_each(|kept| self.replies.insert(kept)),
-            Content::Rewrites(events) => events.iter().for_each(|event| self.rewrites.push(event)),
             Content::Alarms(_) => {}
         }
         let oldest = self.changes.from(0).next();
@@ -252,10 +250,12 @@ impl Display for Part {
             | Content::IndexedVersions(IndexedVersionList(versions)) => {
                 write!(f, "{} versions", versions.0.len())?
             }
+            Content::Changes(list) if rewrites::are_in_list(list) => {
+                write!(f, "{} events", list.iter().len())?
+            }
             Content::Changes(changes) => write!(f, "{} changes", changes.iter().len())?,
             Content::Leases(leases) => write!(f, "{} leases", leases.len())?,
             Content::Replies(replies) => write!(f, "{} replies", replies.len())?,
-            Content::Rewrites(events) => write!(f, "{} events", events.len())?,
             Content::Alarms(alarms) => write!(f, "{} alarms", alarms.len())?,
         }
         write!(f, " at revision {}", self.store.revision)

@@ -69,8 +69,10 @@ impl Batch {
                 parts.push(Part { events: encode(mem::take(&mut events)), revision: Some(last) });
                 bytes = 0;
             }
+            // As in etcd, a creation has none, even if its transaction has deleted the key first.
+            let has_previous = watch.prev_kv && kv.create_revision != kv.mod_revision;
             let previous =
-                if watch.prev_kv { state.previous(&kv.key, kv.mod_revision) } else { None };
+                if has_previous { state.previous(&kv.key, kv.mod_revision) } else { None };
             bytes += size(kv) + previous.as_ref().map_or(0, size);
             events.push(Event { kv: kv.clone(), previous });
             last = kv.mod_revision;
@@ -82,4 +84,28 @@ impl Batch {
 
 fn size(kv: &KeyValue) -> usize {
     kv.key.len() + kv.value.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+    use crate::Machine;
+    use crate::etcd::{Command, DeleteRange, Keys, Operation, Put, Txn};
+
+    #[test]
+    fn a_key_that_is_deleted_and_created_in_one_revision_has_one_previous_pair() {
+        let put = |value: &'static str| Put::new("k".into(), value.into());
+        let delete = DeleteRange { keys: Keys::From("a".into()), prev_kv: false };
+        let success = vec![Operation::DeleteRange(delete), Operation::Put(put("new"))];
+        let mut state = Etcd::default();
+        state.apply(Command::Put(put("old")), 0);
+        state.apply(Command::Txn(Txn { success, ..Txn::default() }), 0);
+        let batch = Batch { events: state.changes(2, 3).unwrap().collect(), ..Batch::default() };
+        let watch = Watch { prev_kv: true, ..Watch::new(Keys::all(), 3) };
+        let parts = batch.split(&[0, 1], &watch, &state, usize::MAX, |events| events);
+        let previous = parts[0].events.iter().map(|it| Some(it.previous.clone()?.value));
+        assert_eq!(Vec::from_iter(previous), [Some("old".into()), None]);
+    }
 }

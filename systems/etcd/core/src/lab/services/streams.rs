@@ -175,7 +175,8 @@ impl Watcher {
                 return Err(format!("{} does not receive {kv} in its place", name()));
             };
             let before = kv.mod_revision - 1;
-            let has_previous = watch.prev_kv && before >= facts.view.compacted;
+            let is_created = kv.version == 1;
+            let has_previous = watch.prev_kv && !is_created && before >= facts.view.compacted;
             let previous = if has_previous { facts.history.get(&kv.key, before) } else { None };
             if event.previous.as_ref() != previous {
                 return Err(format!("{} receives {kv} with a wrong previous pair", name()));

@@ -1,9 +1,17 @@
 //! The events that watchers get.
 
+use std::fs;
+use std::path::Path;
+
+use store::Directory;
+
 use super::*;
 
-#[test]
-fn every_change_of_a_key_in_one_transaction_is_an_event() {
+const ALL_EVENTS: &str = "3:a=1 3:c=1 3:a= 4:b= 4:c= 4:b=2 4:d=2 5:e=3";
+
+/// Returns a store in which one transaction has written and deleted a key, and the next has deleted
+/// and written one.
+fn rewritten_store() -> Etcd {
     let mut etcd = store(&[("b", "0")]);
     let write = |key, value| Operation::Put(put(key, value));
     let remove = |keys| Operation::DeleteRange(delete(keys));
@@ -11,23 +19,78 @@ fn every_change_of_a_key_in_one_transaction_is_an_event() {
     txn(&mut etcd, then(nested.map(|it| Operation::Txn(then([it])))));
     txn(&mut etcd, then([remove(keys("a", "\0")), write("b", "2"), write("d", "2")]));
     txn(&mut etcd, then([write("e", "3")]));
-    let events = |etcd: &Etcd, after| {
-        let describe = |kv: KeyValue| {
-            format!("{}:{}={}", kv.mod_revision, kv.key.escape_ascii(), kv.value.escape_ascii())
-        };
-        Vec::from_iter(etcd.changes(after, i64::MAX).unwrap().map(describe)).join(" ")
+    etcd
+}
+
+fn events(etcd: &Etcd, after: i64) -> String {
+    let describe = |kv: KeyValue| {
+        format!("{}:{}={}", kv.mod_revision, kv.key.escape_ascii(), kv.value.escape_ascii())
     };
-    let mut received = Etcd::default();
+    Vec::from_iter(etcd.changes(after, i64::MAX).unwrap().map(describe)).join(" ")
+}
+
+/// Returns the state in parts of one item.
+fn parts(etcd: &Etcd) -> Vec<Part> {
+    let mut parts = Vec::new();
     let mut next = Some(Bytes::new());
     while let Some(place) = next {
         let (part, rest) = etcd.part_of_size(&place, 1);
-        received.add_part(part);
+        parts.push(part);
         next = rest;
     }
+    parts
+}
+
+fn join(parts: impl IntoIterator<Item = Part>) -> Etcd {
+    let mut etcd = Etcd::default();
+    parts.into_iter().for_each(|part| etcd.add_part(part));
+    etcd
+}
+
+#[test]
+fn every_change_of_a_key_in_one_transaction_is_an_event() {
+    let etcd = rewritten_store();
+    let received = join(parts(&etcd));
     let restored = Etcd::from_history(etcd.history().collect(), -1, Default::default());
     for mut copy in [etcd, received, restored] {
-        assert_eq!(events(&copy, 2), "3:a=1 3:c=1 3:a= 4:b= 4:c= 4:b=2 4:d=2 5:e=3");
+        assert_eq!(events(&copy, 2), ALL_EVENTS);
         copy.apply(Command::Compact(Compact { revision: 4 }), 0);
         assert_eq!(events(&copy, 3), "4:b= 4:c= 4:b=2 4:d=2 5:e=3");
     }
+}
+
+#[test]
+fn the_kept_parts_have_every_event() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/rewrites.parts");
+    if std::env::var_os("SYNOD_BLESS").is_some() && !path.exists() {
+        fs::write(&path, postcard::to_allocvec(&parts(&rewritten_store())).unwrap()).unwrap();
+    }
+    let etcd = join(postcard::from_bytes::<Vec<Part>>(&fs::read(path).unwrap()).unwrap());
+    assert_eq!(events(&etcd, 2), ALL_EVENTS);
+    assert_eq!(etcd, rewritten_store());
+}
+
+/// Decodes a part as releases 2 to 4 do, and returns whether they use its items.
+fn is_used_by_earlier_releases(part: &Part) -> bool {
+    /// The kind of a list of changes, and the last kind that all of them know.
+    const CHANGES: u32 = 1;
+    const REPLIES: u32 = 4;
+    let bytes = postcard::to_allocvec(part).unwrap();
+    let (_, content) =
+        postcard::take_from_bytes::<(Directory, Auth, i64, i64, Steps)>(&bytes).unwrap();
+    let (kind, items) = postcard::take_from_bytes::<u32>(content).unwrap();
+    assert!(kind <= REPLIES, "Earlier releases cannot decode the part with {part}.");
+    if kind != CHANGES {
+        return true;
+    }
+    let changes: Vec<(i64, i64, Vec<u8>)> = postcard::from_bytes(items).unwrap();
+    changes.iter().all(|(revision, index, _)| *revision >= 0 && *index >= 0)
+}
+
+#[test]
+fn a_member_of_an_earlier_release_receives_a_state_with_rewrites() {
+    let etcd = rewritten_store();
+    let old = join(parts(&etcd).into_iter().filter(is_used_by_earlier_releases));
+    assert_eq!(events(&old, 2), "3:a= 3:c=1 4:b=2 4:c= 4:d=2 5:e=3");
+    assert_eq!(old.checksum(5), etcd.checksum(5));
 }
