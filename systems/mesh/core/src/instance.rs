@@ -263,6 +263,9 @@ impl Instance {
 }
 
 impl Check {
+    /// The output of a check whose time to live has ended.
+    pub(crate) const EXPIRED: &str = "TTL expired";
+
     /// Returns a check with its first result, and no output.
     pub fn new(definition: CheckDefinition, health: Health) -> Check {
         Check {
@@ -273,6 +276,11 @@ impl Check {
             is_from_client: false,
             revisions: Revisions::default(),
         }
+    }
+
+    /// Returns whether it is not critical, or only because its time to live has ended.
+    pub(crate) fn has_no_reported_failure(&self) -> bool {
+        self.health != Health::Critical || self.output == Check::EXPIRED
     }
 
     /// Sets its output, cut to the limit.

@@ -469,14 +469,15 @@ impl Registry {
     }
 
     fn end_ttl(&mut self, number: u64, out: &mut Out<Agent>) {
-        let has_passed = self.check(number).is_some_and(|it| it.health != Health::Critical);
+        // An earlier restart may have stored the expiry while that was still in doubt.
+        let may_pass = self.check(number).is_some_and(Check::has_no_reported_failure);
         let running = self.running.get_mut(&number).expect("The check runs.");
         self.has_news |= running.is_in_doubt;
-        running.is_in_doubt = has_passed && !running.lost_time.is_zero();
+        running.is_in_doubt = may_pass && !running.is_in_doubt && !running.lost_time.is_zero();
         if running.is_in_doubt {
             out.set(Timer::Check(number), running.lost_time..running.lost_time);
         }
-        self.update(number, Health::Critical, "TTL expired".into(), out);
+        self.update(number, Health::Critical, Check::EXPIRED.into(), out);
     }
 
     /// Moves the deadline of a check for a report of this result.

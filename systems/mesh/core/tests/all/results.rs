@@ -203,15 +203,18 @@ fn a_time_to_live_that_a_crash_has_shortened_ends_no_session_early() {
     let mut driven = passing();
     driven.now = at(9);
     driven.call(report(Passing, ""));
-    let mut driven = restart(&driven, 11);
-    let session =
-        Session { node: "me".into(), node_checks: vec!["c".into()], ..Session::default() };
-    change(&mut driven, 1, "alive/s", Value::Mark);
-    change(&mut driven, 1, "session/s", Value::Session(session.into()));
-    assert_eq!(chores(&mut driven), []);
-    assert_eq!(driven.timers[&Timer::Check(1)], TTL);
-    driven.fire(Timer::Check(1));
-    assert_eq!(chores(&mut driven), [(Chore::End("s".into()), Duration::ZERO)]);
+    let once = restart(&driven, 11);
+    let twice = restart(&once, 12);
+    for mut driven in [once, twice] {
+        let session =
+            Session { node: "me".into(), node_checks: vec!["c".into()], ..Session::default() };
+        change(&mut driven, 1, "alive/s", Value::Mark);
+        change(&mut driven, 1, "session/s", Value::Session(session.into()));
+        assert_eq!(chores(&mut driven), []);
+        assert_eq!(driven.timers[&Timer::Check(1)], TTL);
+        driven.fire(Timer::Check(1));
+        assert_eq!(chores(&mut driven), [(Chore::End("s".into()), Duration::ZERO)]);
+    }
 }
 
 #[test]

@@ -17,7 +17,7 @@ pub struct Agent {
     pub port: u16,
 }
 
-fn store_program() -> PathBuf {
+pub fn store_program() -> PathBuf {
     let beside = Path::new(PROGRAM).with_file_name("synod-etcd");
     if beside.exists() { beside } else { "synod-etcd".into() }
 }

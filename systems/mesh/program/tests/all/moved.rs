@@ -1,9 +1,9 @@
 //! Requests that Consul answers, and that a site which has moved still sends.
 
 use serde_json::json;
-use testkit::wait_for;
+use testkit::{Cluster, request_json, wait_for};
 
-use crate::agent::{Agent, store};
+use crate::agent::{Agent, store, store_program};
 
 fn index(agent: &Agent, prefix: &str) -> u64 {
     let request = format!("GET /v1/kv/{prefix}?recurse");
@@ -152,6 +152,20 @@ fn the_leader_is_that_of_the_store() {
 }
 
 #[test]
+fn there_is_no_leader_as_soon_as_the_store_has_none() {
+    let mut store = Cluster::new(store_program(), 3);
+    let agent = Agent::start(&store, "a", "");
+    wait_for("a leader", || (agent.get("status/leader") != "").then_some(()));
+    store.kill(1);
+    store.kill(2);
+    wait_for("a store without a leader", || {
+        let status = request_json(&store.endpoint(0), "POST /v3/maintenance/status", &[], "{}")?;
+        status.get("leader").is_none().then_some(())
+    });
+    assert_eq!(agent.get("status/leader"), "");
+}
+
+#[test]
 fn a_grant_of_only_the_root_is_enough_for_discovery() {
     let store = store();
     // The range is that of the prefix `m/`, in Base64.
@@ -166,7 +180,7 @@ fn a_grant_of_only_the_root_is_enough_for_discovery() {
         ("enable", json!({})),
     ] {
         let request = format!("POST /v3/auth/{path}");
-        testkit::request_json(&store.endpoint(0), &request, &[], &body.to_string()).expect(path);
+        request_json(&store.endpoint(0), &request, &[], &body.to_string()).expect(path);
     }
     let password = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&password, "secret").unwrap();

@@ -19,6 +19,9 @@ use crate::agent::store::{LONG_TIMEOUT, Store, TIMEOUT, limit};
 /// The time limit of a commit. It is long, because one that times out has an unknown outcome.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// The ID that a node of the store gives if it knows no leader.
+const NO_LEADER: u64 = 0;
+
 /// The nodes of the store, and the one in use.
 pub struct Pool {
     pub layout: Layout,
@@ -28,7 +31,7 @@ pub struct Pool {
     current: watch::Sender<Arc<Turn>>,
     /// The time of the last answer that needs a quorum.
     contact: Mutex<Instant>,
-    /// The client address of the last leader that a node has named.
+    /// The client address of the leader, if the last search has found one.
     leader: Mutex<Option<String>>,
 }
 
@@ -121,18 +124,23 @@ impl Pool {
         result
     }
 
-    /// Asks the current node who leads. Probes wait for this, so it does not try another one.
+    /// Asks the first node that answers who leads.
     pub async fn find_leader(&self) {
-        let Ok((members, leader)) = self.try_members(&self.turn()).await else { return };
-        let urls = members.iter().filter(|it| it.id == leader).flat_map(|it| &it.client_ur_ls);
-        let addresses = urls.filter_map(|url| url.rsplit("://").next());
-        let best = addresses.max_by_key(|address| self.nodes.iter().any(|node| node == address));
-        *lock(&self.leader) = best.map(String::from);
+        let mut leader = None;
+        for _ in 0..=self.nodes.len() {
+            let turn = self.turn();
+            if let Ok(found) = self.try_leader(&turn).await {
+                leader = found;
+                break;
+            }
+            self.end(&turn);
+        }
+        *lock(&self.leader) = leader;
     }
 
-    /// Returns the last known leader, or else the node through which this agent reaches it.
+    /// Returns the leader that the last search has found, or an empty text.
     pub fn leader(&self) -> String {
-        lock(&self.leader).clone().unwrap_or_else(|| self.nodes[self.turn().node].clone())
+        lock(&self.leader).clone().unwrap_or_default()
     }
 
     /// Returns the revision of a linearizable read of any key, at the first node that answers.
@@ -164,6 +172,26 @@ impl Pool {
         let status: pb::StatusResponse =
             self.request(turn, ("Maintenance", "Status"), (), TIMEOUT).await?;
         Ok((list.members, status.leader))
+    }
+
+    /// Returns the client address of the leader that a node knows. If the store's user may not ask
+    /// for it, the node stands in for the leader, once it has reached a quorum.
+    async fn try_leader(&self, turn: &Turn) -> Result<Option<String>, String> {
+        let connected = &self.nodes[turn.node];
+        let (members, leader) = match self.try_members(turn).await {
+            Ok((_, NO_LEADER)) => return Ok(None),
+            Err(why) if is_denial(&why) => {
+                let request = pb::MemberListRequest { linearizable: true };
+                self.request::<()>(turn, ("Cluster", "MemberList"), request, TIMEOUT).await?;
+                return Ok(Some(connected.clone()));
+            }
+            found => found?,
+        };
+        let urls = members.iter().filter(|it| it.id == leader).flat_map(|it| &it.client_ur_ls);
+        let addresses = urls.filter_map(|url| url.rsplit("://").next());
+        let best = addresses.max_by_key(|address| self.nodes.iter().any(|node| node == address));
+        // A leader that has just started has not published its URLs.
+        Ok(Some(best.unwrap_or(connected).into()))
     }
 
     async fn try_call(&self, turn: &Turn, call: Call, is_long: bool) -> Result<Answer, String> {
