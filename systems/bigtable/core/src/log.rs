@@ -23,7 +23,7 @@ use crate::format::entries::{self, Item};
 use crate::format::seal;
 use crate::job::{Done, Fault, Job};
 use crate::mutant::Mutant;
-use crate::watermark::{Schedule, Watermark};
+use crate::watermark::{STALL_TICKS, Schedule, Watermark};
 
 /// The most appends in flight. Only large groups go beside another, since each append costs GFS a
 /// round of consensus.
@@ -64,6 +64,8 @@ pub struct Log {
     /// The length that the lock service knows.
     watermark: u64,
     watermark_schedule: Schedule,
+    /// The ticks for which entries have waited while GFS has stored none.
+    stalled_ticks: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -91,6 +93,7 @@ impl Log {
             is_creating: false,
             watermark: 0,
             watermark_schedule: Schedule::default(),
+            stalled_ticks: 0,
         };
         log.create(cx);
         log
@@ -154,12 +157,27 @@ impl Log {
         }
         self.groups.values_mut().for_each(|group| group.has_failed = false);
         self.confirm(cx);
-        if self.watermark < self.durable && self.watermark_schedule.is_due(cx.ticks) {
-            self.watermark_schedule.advance(cx.ticks);
-            let watermark = Watermark { session: self.session, length: self.durable };
-            let job = watermark.write(self.folder, self.lock.clone());
-            cx.run(Purpose::Log(self.folder, Step::Watermark), job);
+        if self.stored < self.end() {
+            self.stalled_ticks += 1;
         }
+        let is_due = self.watermark_schedule.is_due(cx.ticks) || self.stalled_ticks >= STALL_TICKS;
+        if self.watermark < self.durable && is_due {
+            self.watermark_schedule.advance(cx.ticks);
+            self.write_watermark(self.durable, cx);
+        }
+    }
+
+    /// Writes the last watermark of a node that stops. It covers all that GFS has stored, because
+    /// that may still be acknowledged. The watermark needs the lock, so a successor finds it all.
+    pub fn close(&self, cx: &mut Context<'_>) {
+        if self.stored > 0 {
+            self.write_watermark(self.stored, cx);
+        }
+    }
+
+    fn write_watermark(&self, length: u64, cx: &mut Context<'_>) {
+        let job = Watermark { session: self.session, length }.write(self.folder, self.lock.clone());
+        cx.run(Purpose::Log(self.folder, Step::Watermark), job);
     }
 
     pub fn finish(&mut self, step: Step, outcome: Outcome, cx: &mut Context<'_>) {
@@ -174,6 +192,7 @@ impl Log {
                     self.groups.first_entry().filter(|it| it.get().record.is_none())
                 {
                     self.stored = first.remove().end;
+                    self.stalled_ticks = 0;
                 }
                 if cx.is(Mutant::NoFence) {
                     self.confirming = self.stored;

@@ -197,8 +197,13 @@ impl Node {
         let is_drained = self.roles.server.as_ref().is_some_and(|server| server.is_drained());
         self.drained_since = self.drained_since.or(Some(self.ticks)).filter(|_| is_drained);
         if self.drained_since.is_some_and(|since| self.ticks >= since + 10) {
-            out.indicate(Output::Exit(Exit::Removed));
+            self.exit(Exit::Removed, out);
         }
+    }
+
+    fn exit(&mut self, reason: Exit, out: &mut Out<Self>) {
+        self.step(out, Roles::close_logs);
+        out.indicate(Output::Exit(reason));
     }
 }
 
@@ -233,7 +238,7 @@ impl Process for Node {
                 self.connected = nodes;
                 self.step(out, |roles, cx| roles.router.expire(cx));
             }
-            Input::Stop => out.indicate(Output::Exit(Exit::Stopped)),
+            Input::Stop => self.exit(Exit::Stopped, out),
             Input::Connection(_) | Input::Transfer(_) => {}
         }
     }

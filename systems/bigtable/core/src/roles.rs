@@ -62,6 +62,12 @@ impl Roles {
         self.master.iter_mut().for_each(|master| master.flush(cx));
     }
 
+    /// Records the lengths of the logs before the node stops.
+    pub fn close_logs(&mut self, cx: &mut Context<'_>) {
+        self.server.iter().for_each(|server| server.log.close(cx));
+        self.master.iter().for_each(|master| master.log.close(cx));
+    }
+
     /// Starts and ends roles, as the locks say.
     pub fn follow_locks(&mut self, cx: &mut Context<'_>) {
         // A session is the master's at most once, because it names the log of METADATA.

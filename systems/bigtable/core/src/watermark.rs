@@ -6,6 +6,9 @@
 //!
 //! No write waits for its watermark. The lock service may keep its history forever, so watermarks
 //! become rarer: each waits one tick longer than the last. An idle log writes none.
+//!
+//! An operator who puts a copy of GFS back stops the servers or GFS first. So a log does not wait
+//! for its turn when its server stops, or when GFS has stored nothing for 5 s.
 
 use alloc::format;
 use alloc::string::String;
@@ -24,7 +27,10 @@ const KEYS: u64 = 4_096;
 /// The longest pause, which is 10 minutes. A busy log then writes 53,000 watermarks a year.
 const MAX_PAUSE_TICKS: u64 = 6_000;
 
-/// The value of a key.
+/// The time after which a log takes GFS for stopped, which is 5 s. An election there is shorter.
+pub const STALL_TICKS: u64 = 50;
+
+/// The value of a key, in postcard's format.
 #[derive(Serialize, Deserialize)]
 pub struct Watermark {
     pub session: Session,

@@ -152,6 +152,12 @@ impl Database {
         }
     }
 
+    /// Returns whether a job is changing a key. A node that has stopped keeps its lease until then,
+    /// because its last watermarks need its locks.
+    pub fn is_changing_keys(&self) -> bool {
+        self.running.values().any(|it| matches!(it.task, Task::Job(_, Job::Swap { .. })))
+    }
+
     /// Removes and returns the effects so far.
     pub fn take_effects(&mut self) -> Vec<Effect> {
         mem::take(&mut self.effects)

@@ -110,6 +110,12 @@ impl Cluster {
         self.reconnect();
     }
 
+    /// Asks a node to stop, as an operator does, and waits until it has.
+    pub fn stop(&mut self, id: NodeId) {
+        self.events.push_back((id, Event::Input(Input::Stop)));
+        self.run_until(|cluster| !cluster.nodes.contains_key(&id));
+    }
+
     pub fn restart(&mut self, id: NodeId) {
         self.kill(id);
         self.events.retain(|(node, _)| *node != id);

@@ -150,32 +150,3 @@ fn garbage_returns_after_a_deletion_unless_it_was_compacted() {
         assert_eq!(last_bytes(&mut cluster), expected);
     }
 }
-
-/// Returns a cluster that has restarted on a copy of GFS from before a change.
-fn restart_without(change: fn(&mut Cluster)) -> Cluster {
-    let mut cluster = Cluster::with_table(1, Settings::default());
-    cluster.put("a", b"old");
-    let copy = cluster.services.files.clone();
-    change(&mut cluster);
-    cluster.pass(1);
-    cluster.services.files = copy;
-    cluster.restart(NodeId(0));
-    cluster.pass(4);
-    cluster
-}
-
-#[test]
-fn a_tablet_whose_writes_gfs_has_lost_is_not_served() {
-    let mut cluster = restart_without(|cluster| cluster.put("a", b"new"));
-    cluster.read(Read::new("t", RowSet::all())).unwrap_err();
-    assert!(cluster.warnings.contains(&"recovery_fails".into()));
-}
-
-#[test]
-fn no_master_starts_if_gfs_has_lost_changes_of_metadata() {
-    let mut cluster = restart_without(|cluster| {
-        cluster.request(Request::DeleteTable { table: "t".into() }).unwrap();
-    });
-    cluster.read(Read::new("t", RowSet::all())).unwrap_err();
-    assert!(cluster.warnings.contains(&"master_cannot_start".into()));
-}

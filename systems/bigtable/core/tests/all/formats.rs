@@ -15,7 +15,7 @@ use model::Random;
 use crate::cluster::{Cluster, tiny};
 
 /// The revision of the lock service, the value of its key `root`, and the files.
-type Sample = (u64, Bytes, Vec<(String, Vec<(Bytes, bool)>)>);
+pub type Sample = (u64, Bytes, Vec<(String, Vec<(Bytes, bool)>)>);
 
 /// Returns a database with every kind of edit and of row of METADATA, in SSTables and in logs.
 fn write_sample() -> Sample {

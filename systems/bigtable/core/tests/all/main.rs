@@ -10,6 +10,7 @@ mod locks;
 mod partitions;
 mod reference;
 mod servers;
+mod watermarks;
 mod wide_rows;
 
 pinned::tests!(bigtable::lab::entries());

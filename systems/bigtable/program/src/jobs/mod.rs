@@ -47,8 +47,11 @@ const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The pause between two attempts to open the database.
 const OPEN_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The time that a node which stops has to end its lease.
+/// The time that a node which stops has to write its last watermarks, and to end its lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The pause after which it looks again whether they are written.
+const RELEASE_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The time after the start before which no warning is printed. The services may start later.
 const QUIET_START: Duration = Duration::from_secs(2);
@@ -182,6 +185,9 @@ impl Jobs {
         let Some(lease) = lock(&self.0.database).lease() else { return };
         let (shared, (sender, released)) = (self.0.clone(), mpsc::channel::<()>());
         self.0.lock_thread.spawn(async move {
+            while lock(&shared.database).is_changing_keys() {
+                sleep(RELEASE_INTERVAL).await;
+            }
             _ = shared.locks.run(LockRequest::Revoke(lease)).await; // Otherwise it expires.
             drop(sender);
         });

@@ -88,3 +88,19 @@ fn a_member_with_another_root_serves_no_database_of_its_own() {
     let flags = services.and(&["--root=/mistyped", &format!("--join={peers}")]);
     assert!(refusal(&folder.path().join("b"), &flags).contains("those of the other servers"));
 }
+
+#[test]
+fn a_server_that_stops_writes_its_watermark_before_it_gives_up_its_lock() {
+    let (services, folder) = (Services::start(), tempfile::tempdir().unwrap());
+    let (server, caller, _) = start(folder.path(), &services.flags());
+    caller.create(&[]);
+    caller.write(&values(1, 1));
+    let revision = || {
+        let mut keys = services.keys().kvs.into_iter();
+        let key = keys.find(|it| String::from_utf8_lossy(&it.key).contains("watermarks/logs/"))?;
+        Some(key.mod_revision)
+    };
+    let periodic = testkit::wait_for("the first watermark", revision);
+    services.stop(server);
+    assert!(revision() > Some(periodic));
+}

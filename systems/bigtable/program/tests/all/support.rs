@@ -77,7 +77,7 @@ impl Services {
         wait_for("the end of the lease", || is_unlocked().then_some(()));
     }
 
-    fn keys(&self) -> RangeResponse {
+    pub fn keys(&self) -> RangeResponse {
         let all = RangeRequest { key: "/".into(), range_end: "0".into(), ..Default::default() };
         self.call("KV", "Range", &all)
     }
