@@ -3,17 +3,21 @@
 //! Segments are files with rising numbers. Only the newest one grows, and a commit is synced before
 //! the next one is written. So only the last commit of the newest segment can be torn, and only
 //! if the file `synced` does not cover it. Anything else that is unreadable is damage, which costs
-//! the damaged blocks and is reported.
+//! the damaged blocks and is reported. So is a segment that is missing, or shorter than that file
+//! says. A start puts an empty file in place of a missing one. An operator ends the reports about a
+//! segment by removing its file after such a start.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use files::{Error, Files};
 
+use crate::Mutant;
 use crate::block::{self, Block, Place, Stored};
 use crate::index::{Index, Segment};
-use crate::{Mutant, synced};
+use crate::synced::{self, Slots};
 
 /// The size of a segment, unless the store is small. Recovery reads one at a time.
 const SEGMENT_BYTES: u64 = 8 << 20;
@@ -33,6 +37,7 @@ pub struct Bounds {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Store {
     index: Index,
+    synced: Slots,
     bounds: Bounds,
     mutant: Option<Mutant>,
     /// The bytes of a torn commit that recovery has discarded.
@@ -48,7 +53,7 @@ pub struct Store {
 pub enum OpenError {
     /// The disk has failed.
     Files(Error),
-    /// The segment with this name has another version of the format.
+    /// The file with this name has another version of the format.
     Version(String, u32),
 }
 
@@ -101,15 +106,13 @@ impl Store {
         mutant: Option<Mutant>,
         mut report: impl FnMut(usize, usize),
     ) -> Result<Store, OpenError> {
-        let mut numbers = Vec::from_iter(files.list()?.iter().filter_map(|name| number_of(name)));
-        numbers.sort_unstable();
-        if numbers.is_empty() {
-            // An operator may have removed a damaged segment of this number.
-            ignore_full(synced::write(files, 1, 0))?;
-            files.create(&file_name(1))?;
-            numbers.push(1);
+        let mut synced = Slots::read(files)?;
+        if let Some(later) = synced.records().find(|record| record.version != synced::VERSION) {
+            return Err(OpenError::Version(synced::FILE.into(), later.version));
         }
-        let mut store = Store { index: Index::default(), bounds, mutant, discarded: 0, suspect: 0 };
+        let numbers = find_segments(files, &mut synced)?;
+        let index = Index::default();
+        let mut store = Store { index, synced, bounds, mutant, discarded: 0, suspect: 0 };
         for (at, &number) in numbers.iter().enumerate() {
             report(at, numbers.len());
             let segment = store.recover(files, number, at + 1 == numbers.len())?;
@@ -123,8 +126,10 @@ impl Store {
         files.sync(&name)?;
         files.sync_name(&name)?;
         store.make_room(files, 0)?;
-        let active = &store.index.active;
-        ignore_full(synced::write(files, active.number, active.totals.bytes))?;
+        for segment in store.index.segments() {
+            ignore_full(store.synced.write(files, segment))?;
+        }
+        ignore_full(synced::sync(files))?;
         Ok(store)
     }
 
@@ -182,7 +187,8 @@ impl Store {
         let end = commit + bytes.len() as u64;
         assert_eq!(self.index.active.totals.bytes, end, "The index ends where the segment does.");
         if self.mutant != Some(Mutant::SkipsSync) {
-            synced::write(files, segment, end)?;
+            self.synced.write(files, &self.index.active)?;
+            synced::sync(files)?;
         }
         self.make_room(files, 0)
     }
@@ -206,7 +212,10 @@ impl Store {
                 break;
             }
             let at = if self.mutant == Some(Mutant::DeletesNewest) { newest } else { 0 };
-            let name = file_name(self.index.sealed[at].number);
+            let number = self.index.sealed[at].number;
+            // On a full disk, the deletion is what makes room.
+            ignore_full(self.synced.erase(files, number).and_then(|()| synced::sync(files)))?;
+            let name = file_name(number);
             match files.remove(&name) {
                 // An operator may have made room by hand.
                 Ok(()) | Err(Error::Missing) => files.sync_name(&name)?,
@@ -227,19 +236,17 @@ impl Store {
         let bytes = files.read(&name, 0, usize::MAX)?;
         let blocks = block::scan(&bytes, number, 0);
         let blocks = blocks.map_err(|version| OpenError::Version(name.clone(), version))?;
-        let mut end = bytes.len() as u64;
+        let recorded = self.synced.get(number).map_or(0, |record| record.end);
+        let mut end = recorded.max(bytes.len() as u64);
         if is_newest && self.mutant != Some(Mutant::KeepsTornWrite) {
-            let intact = end_of_last_commit(&blocks).max(synced::read(files, number)?);
+            let intact = end_of_last_commit(&blocks).max(recorded);
             let torn = bytes.get(intact as usize..).unwrap_or_default();
             self.discarded = torn.len() as u64;
             let has_later = blocks.last().is_some_and(|last| last.place.offset > intact);
             if has_later || block::looks_whole(torn, number, intact) {
                 self.suspect = self.discarded;
             }
-            if end < intact {
-                // Zeros in place of the lost end still show the damage once the segment is sealed.
-                ignore_full(files.write(&name, intact - 1, &[0]))?;
-            } else {
+            if !torn.is_empty() {
                 files.truncate(&name, intact)?;
             }
             end = intact;
@@ -252,6 +259,28 @@ impl Store {
         segment.skip_to(end);
         Ok(segment)
     }
+}
+
+/// Returns the numbers of all segments in ascending order, and at least one. Each then has a file.
+fn find_segments(files: &mut impl Files, synced: &mut Slots) -> Result<Vec<u64>, Error> {
+    let mut numbers = BTreeSet::from_iter(files.list()?.iter().filter_map(|name| number_of(name)));
+    let missing = Vec::from_iter(synced.records().filter(|it| !numbers.contains(&it.segment)));
+    for record in missing {
+        if record.is_reported || record.end == 0 {
+            // The number may be used again.
+            ignore_full(synced.erase(files, record.segment).and_then(|()| synced::sync(files)))?;
+        } else {
+            let name = file_name(record.segment);
+            files.create(&name)?;
+            files.sync_name(&name)?;
+            numbers.insert(record.segment);
+        }
+    }
+    if numbers.is_empty() {
+        files.create(&file_name(1))?;
+        numbers.insert(1);
+    }
+    Ok(Vec::from_iter(numbers))
 }
 
 /// Lets a store open on a full disk, where it still serves reads.

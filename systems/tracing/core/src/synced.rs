@@ -1,45 +1,160 @@
-//! The file that records how far the newest segment is synced.
+//! The file that records which segments exist, and how far each is synced.
 //!
-//! A damaged last commit looks exactly like a torn one. So a commit is acknowledged only after a
-//! second sync has recorded its end. The record has the number of the segment, that offset, and the
-//! CRC-32C of both, in little-endian order. Its 20 bytes lie in one sector, so it is never torn.
+//! A damaged last commit looks exactly like a torn one. A segment that has lost its end looks like
+//! a shorter one, and a lost segment like one that was too old. So a commit is acknowledged only
+//! after a second sync has recorded its end, and the store erases a record before it deletes the
+//! segment.
+//!
+//! The file is a row of slots. Each lies in one sector, so it is never torn. A slot whose checksum
+//! is wrong is free.
+//!
+//! | bytes | content of a slot, with numbers in little-endian order |
+//! |---|---|
+//! | 4 | the version, which is 1 |
+//! | 8 | the number of the segment |
+//! | 8 | its synced bytes |
+//! | 1 | 1 if a start has reported damage in it, and otherwise 0 |
+//! | 7 | zeros |
+//! | 4 | the CRC-32C of the 28 bytes above. Every version keeps this field and the first |
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crc32c::crc32c;
 use files::{Error, Files};
 
+use crate::index::Segment;
+
 pub const FILE: &str = "synced";
 
-const RECORD_BYTES: usize = 20;
+pub const VERSION: u32 = 1;
 
-/// Returns the synced bytes of a segment, or 0 if no intact record names it.
-pub fn read(files: &impl Files, segment: u64) -> Result<u64, Error> {
-    let record = match files.read(FILE, 0, RECORD_BYTES) {
-        Err(Error::Missing) => return Ok(0),
-        record => record?,
-    };
-    let ([_, end], _) = record.as_chunks() else { return Ok(0) };
-    let end = u64::from_le_bytes(*end);
-    Ok(if record == encode(segment, end) { end } else { 0 })
+const SLOT_BYTES: usize = 32;
+const CHECKED_BYTES: usize = SLOT_BYTES - 4;
+
+/// The content of a slot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Record {
+    pub version: u32,
+    pub segment: u64,
+    pub end: u64,
+    /// Whether a start has reported damage in the segment, so that an operator may remove it.
+    pub is_reported: bool,
 }
 
-/// Records durably that a segment is synced up to an offset.
-pub fn write(files: &mut impl Files, segment: u64, end: u64) -> Result<(), Error> {
-    let record = encode(segment, end);
-    match files.write(FILE, 0, &record) {
-        Err(Error::Missing) => {
-            files.create(FILE)?;
-            files.sync_name(FILE)?;
-            files.write(FILE, 0, &record)?;
+/// The slots of the file. A change is durable after [`sync`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Slots {
+    used: BTreeMap<u64, Slot>,
+    free: Vec<u64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Slot {
+    offset: u64,
+    record: Record,
+}
+
+impl Slots {
+    /// Reads the file. Release 4 has none.
+    pub fn read(files: &impl Files) -> Result<Slots, Error> {
+        let bytes = match files.read(FILE, 0, usize::MAX) {
+            Err(Error::Missing) => Vec::new(),
+            bytes => bytes?,
+        };
+        let mut slots = Slots::default();
+        for (offset, slot) in (0..).step_by(SLOT_BYTES).zip(bytes.as_chunks().0) {
+            match Record::decode(slot) {
+                Some(record) if slots.get(record.segment).is_none() => {
+                    slots.used.insert(record.segment, Slot { offset, record });
+                }
+                _ => slots.free.push(offset),
+            }
         }
-        written => written?,
+        Ok(slots)
     }
-    files.sync(FILE)
+
+    /// Returns the record of a segment.
+    pub fn get(&self, segment: u64) -> Option<Record> {
+        self.used.get(&segment).map(|slot| slot.record)
+    }
+
+    /// Iterates over all records.
+    pub fn records(&self) -> impl Iterator<Item = Record> {
+        self.used.values().map(|slot| slot.record)
+    }
+
+    /// Records that all bytes of a segment are synced.
+    pub fn write(&mut self, files: &mut impl Files, segment: &Segment) -> Result<(), Error> {
+        let record = Record {
+            version: VERSION,
+            segment: segment.number,
+            end: segment.totals.bytes,
+            is_reported: segment.totals.damaged > 0,
+        };
+        let own = self.used.get(&segment.number).copied();
+        if own.is_some_and(|slot| slot.record == record) {
+            return Ok(());
+        }
+        let after_last = ((self.used.len() + self.free.len()) * SLOT_BYTES) as u64;
+        let unused = self.free.last().copied().unwrap_or(after_last);
+        let offset = own.map_or(unused, |slot| slot.offset);
+        match files.write(FILE, offset, &record.encode()) {
+            Err(Error::Missing) => {
+                files.create(FILE)?;
+                files.sync_name(FILE)?;
+                files.write(FILE, offset, &record.encode())?;
+            }
+            written => written?,
+        }
+        if own.is_none() {
+            self.free.pop();
+        }
+        self.used.insert(segment.number, Slot { offset, record });
+        Ok(())
+    }
+
+    /// Erases the record of a segment, if it has one.
+    pub fn erase(&mut self, files: &mut impl Files, segment: u64) -> Result<(), Error> {
+        let Some(Slot { offset, .. }) = self.used.remove(&segment) else { return Ok(()) };
+        self.free.push(offset);
+        ignore_missing(files.write(FILE, offset, &[0; SLOT_BYTES]))
+    }
 }
 
-fn encode(segment: u64, end: u64) -> Vec<u8> {
-    let mut record = [segment, end].map(u64::to_le_bytes).concat();
-    record.extend(crc32c(&record).to_le_bytes());
-    record
+/// Makes the changes of the slots durable.
+pub fn sync(files: &mut impl Files) -> Result<(), Error> {
+    ignore_missing(files.sync(FILE))
+}
+
+fn ignore_missing(result: Result<(), Error>) -> Result<(), Error> {
+    if result == Err(Error::Missing) { Ok(()) } else { result }
+}
+
+impl Record {
+    fn encode(self) -> Vec<u8> {
+        let mut bytes = Vec::from(self.version.to_le_bytes());
+        bytes.extend(self.segment.to_le_bytes());
+        bytes.extend(self.end.to_le_bytes());
+        bytes.push(self.is_reported.into());
+        bytes.resize(CHECKED_BYTES, 0);
+        bytes.extend(crc32c(&bytes).to_le_bytes());
+        bytes
+    }
+
+    fn decode(slot: &[u8; SLOT_BYTES]) -> Option<Record> {
+        let (checked, checksum) = slot.split_at(CHECKED_BYTES);
+        if checksum != crc32c(checked).to_le_bytes() {
+            return None;
+        }
+        let (version, rest) = checked.split_first_chunk()?;
+        let (segment, rest) = rest.split_first_chunk()?;
+        let (end, rest) = rest.split_first_chunk()?;
+        Some(Record {
+            version: u32::from_le_bytes(*version),
+            segment: u64::from_le_bytes(*segment),
+            end: u64::from_le_bytes(*end),
+            is_reported: rest[0] != 0,
+        })
+    }
 }

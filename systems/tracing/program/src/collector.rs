@@ -12,7 +12,6 @@ use commands::file;
 use commands::print::print_notice;
 use commands::watch::ProgressLine;
 use dapper::batch::Batch;
-use dapper::block::VERSION;
 use dapper::commit::{Committer, Effect, View};
 use dapper::question::{Answer, Question};
 use dapper::store::{Bounds, OpenError, Store, file_name};
@@ -108,7 +107,7 @@ impl Collector {
             OpenError::Files(error) => file::fail(path, describe(&error)),
             OpenError::Version(name, found) => file::fail(
                 &path.join(name),
-                format!("it has the format {found}, not {VERSION}: use the release that wrote it"),
+                format!("it has the unknown format {found}: use the release that wrote it"),
             ),
         })?;
         report_recovery(path, &store);
@@ -273,7 +272,7 @@ fn report_recovery(path: &Path, store: &Store) {
         let file = path.join(file_name(segment.number));
         let bytes = segment.totals.damaged;
         print_notice(format!(
-            "{}: {bytes} bytes are damaged, and their spans are lost",
+            "{}: {bytes} bytes are damaged or missing, and their spans are lost",
             file.display()
         ));
     }

@@ -105,7 +105,7 @@ impl Collector {
         }
     }
 
-    /// Flips a bit in one of the two newest segments.
+    /// Flips a bit in one of the two newest segments, or empties or removes the older one.
     pub fn rot(&mut self, place: u64, out: &mut Out<Node>) {
         let Some((committer, files)) = &mut self.running else { return };
         let age = (place % 2) as usize;
@@ -114,9 +114,16 @@ impl Collector {
             return;
         }
         let (name, offset) = (file_name(segment.number), place / 2 % segment.totals.bytes);
-        let byte = files.read(&name, offset, 1).map(|bytes| bytes[0]);
-        let flipped = byte.and_then(|byte| files.write(&name, offset, &[byte ^ 4]));
-        flipped.and_then(|()| files.sync(&name)).expect("The index names files that exist.");
+        // Earlier damage may have taken the byte.
+        let Ok(&[byte]) = files.read(&name, offset, 1).as_deref() else { return };
+        // The removal of a segment whose damage is known would be an operator's consent.
+        let may_lose_file = age > 0 && segment.totals.damaged == 0;
+        let damaged = match offset % 4 {
+            0 if may_lose_file => files.remove(&name).and_then(|()| files.sync_name(&name)),
+            1 if may_lose_file => files.truncate(&name, 0).and_then(|()| files.sync(&name)),
+            _ => files.write(&name, offset, &[byte ^ 4]).and_then(|()| files.sync(&name)),
+        };
+        damaged.expect("The simulated disk does not fail.");
         self.saved.image = files.durable();
         self.saved.has_rot = true;
         out.save(self.saved.clone());

@@ -24,7 +24,7 @@ pub enum Request {
     Search(u64, usize),
     /// The disk of a collector is full during its next commit.
     Fill,
-    /// The disk of a collector flips a bit in a sealed segment. The number chooses it.
+    /// The disk of a collector flips a bit in a segment, or loses one. The number chooses how.
     Rot(u64),
 }
 

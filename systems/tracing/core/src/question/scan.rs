@@ -18,6 +18,7 @@ use crate::limits::{
 use crate::operations;
 use crate::otlp::{self, Encoder, Origin, Span, UNKNOWN_SERVICE};
 use crate::store::file_name;
+use crate::synced::Slots;
 
 pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<Answer, Error> {
     let answer = Answer { damaged: index.totals().damaged, ..Answer::default() };
@@ -415,7 +416,11 @@ impl<F: Files> Scan<'_, F> {
     ) -> Result<bool, Error> {
         let name = file_name(segment);
         let bytes = match self.files.read(&name, extent.offset, extent.length as usize) {
-            Err(Error::Missing) => return Ok(true),
+            // The store erases the record of a segment before it deletes that as too old.
+            Err(Error::Missing) if Slots::read(self.files)?.get(segment).is_none() => {
+                return Ok(true);
+            }
+            Err(Error::Missing) => Vec::new(),
             bytes => bytes?,
         };
         let blocks = block::scan(&bytes, segment, extent.offset).unwrap_or_default();

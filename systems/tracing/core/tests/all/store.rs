@@ -180,6 +180,50 @@ fn damage_in_the_last_commit_is_reported_after_every_start() {
 }
 
 #[test]
+fn a_segment_that_is_shortened_or_missing_is_reported_until_an_operator_removes_it() {
+    let intact = Disk::with_traces(30, BOUNDS);
+    let newest = intact.0.index().segments().last().unwrap().number;
+    let one_block = Disk::with_traces(1, BOUNDS).0.index().totals().bytes as usize;
+    assert!(newest > 2);
+    for name in [1, 2, newest].map(file_name) {
+        for length in [Some(0), Some(one_block), None] {
+            let mut image = intact.1.durable();
+            match length {
+                Some(length) => image.get_mut(&name).unwrap().truncate(length),
+                None => _ = image.remove(&name),
+            }
+            for start in ["first", "second"] {
+                let disk = Disk::open(&image, BOUNDS).unwrap();
+                let lost = TraceId(disk.missing(30)[0]);
+                assert!(disk.ask(Question::Spans(lost)).damaged > 0, "{name} {length:?}: {start}");
+                image = disk.1.durable();
+            }
+            image.remove(&name).unwrap();
+            for _ in 0..2 {
+                let disk = Disk::open(&image, BOUNDS).unwrap();
+                assert_eq!(disk.ask(Question::Services).damaged, 0, "{name} {length:?}");
+                image = disk.1.durable();
+            }
+        }
+    }
+}
+
+#[test]
+fn a_segment_that_vanishes_under_a_reader_is_reported_unless_it_was_too_old() {
+    let bounds = Bounds { disk_bytes: 6_000, ..BOUNDS };
+    let mut disk = Disk::with_traces(20, bounds);
+    let earlier = disk.0.index().clone();
+    (21..=100).for_each(|trace| disk.add(&[Draft { trace, id: 1, ..Draft::default() }]));
+    let answer = Question::Spans(TraceId(1)).answer(&earlier, &disk.1).unwrap();
+    assert_eq!((answer.bytes.len(), answer.damaged), (0, 0));
+    assert_eq!(Disk::open(&disk.1.durable(), bounds).unwrap().0.index().totals().damaged, 0);
+
+    let mut disk = Disk::with_traces(20, bounds);
+    disk.1.remove(&file_name(1)).unwrap();
+    assert!(disk.ask(Question::Spans(TraceId(1))).damaged > 0);
+}
+
+#[test]
 fn a_later_format_is_refused() {
     let mut image = Disk::with_traces(1, BOUNDS).1.durable();
     let file = image.get_mut(&file_name(1)).unwrap();

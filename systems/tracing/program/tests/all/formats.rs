@@ -17,6 +17,9 @@ const ZIPKIN_2: &[u8] = include_bytes!("../samples/format-2.spans");
 /// A backup of the second one.
 const BACKUP: &[u8] = include_bytes!("../samples/format-2-zipkin.backup");
 
+/// The file `synced` of a store whose only segment is the second one.
+const SYNCED: &[u8] = include_bytes!("../samples/format-1.synced");
+
 /// Returns the version of the block with which bytes begin.
 fn version(block: &[u8]) -> u32 {
     u32::from_le_bytes(block[4..8].try_into().unwrap())
@@ -95,5 +98,19 @@ fn a_segment_and_a_backup_of_the_format_2_keep_their_parts() {
         assert_eq!(read_spans(&server), expected);
         server.get("/api/search?service=pay&attribute=card=visa").expect(200, "00a1");
         assert_eq!(server.get("/api/traces/d1").json()["spans"][1]["depth"], 1);
+    }
+}
+
+#[test]
+fn the_kept_record_of_syncs_shows_that_its_segment_is_missing() {
+    for (has_segment, warnings) in [(true, 0), (false, 1)] {
+        let data = tempfile::tempdir().unwrap();
+        fs::write(data.path().join("synced"), SYNCED).unwrap();
+        if has_segment {
+            fs::write(data.path().join(file_name(1)), ZIPKIN_2).unwrap();
+        }
+        let page = Server::start(data.path(), "").get("/api/services").json();
+        let damage = format!("{} damaged bytes", ZIPKIN_2.len());
+        assert_eq!(page["warnings"].to_string().matches(&damage).count(), warnings, "{page}");
     }
 }

@@ -75,6 +75,8 @@ fn a_search_returns_whole_traces_from_all_collectors_beyond_one_page() {
     let ids = traces.iter().map(|it| it["traceID"].as_str().unwrap().to_string());
     assert!(ids.eq((51..=1_100).rev().map(|it| format!("{it:016x}"))));
     assert!(traces.iter().all(|it| it["spans"].as_array().unwrap().len() == 2));
+    let all = get("traces?service=back&start=0&limit=2147483647");
+    assert_eq!(all["data"].as_array().map(Vec::len), Some(1_100), "{}", all["errors"]);
     assert_eq!(get("traces?service=back")["data"], json!([]), "The default is two days.");
     assert_eq!(get("services/a%2Fb+c/operations")["data"], json!(["work"]));
     let calls = json!([{ "parent": "a/b c", "child": "back", "callCount": 1_100 }]);
@@ -162,6 +164,7 @@ fn a_condition_in_the_api_v3_is_obeyed_under_each_of_its_names_or_refused() {
         ("query.durationMax=1us", 2),
         ("query.searchDepth=1", 2),
         ("query.numTraces=1", 2),
+        ("query.serviceName=a&query.searchDepth=100000", 1),
         ("query.attributes[userId]=7", 2),
     ] {
         let expected = server.get(&format!("/jaeger/api/v3/traces/{trace}")).json();

@@ -22,9 +22,6 @@ const DEFAULT_LIMIT: usize = 100;
 const SEARCH_LOOKBACK: u64 = 2 * DAY;
 const MAP_LOOKBACK: u64 = DAY;
 
-/// The traces of a search. Jaeger's page asks for at most 1,500.
-const MAX_LIMIT: usize = 10_000;
-
 /// The bytes of the body of a search. Its tree in memory is many times larger.
 const MAX_BODY_BYTES: usize = 64 << 10;
 
@@ -149,9 +146,9 @@ fn parse_count(text: &str, unit: u64) -> Parsed<u64> {
     Ok((count.max(0) as u64).saturating_mul(unit))
 }
 
+/// Parses a number of traces. It may be any, because the time and the bytes of a search are bounded.
 fn parse_limit(text: &str) -> Parsed<usize> {
-    let limit = text.parse().ok().filter(|limit| *limit <= MAX_LIMIT);
-    limit.ok_or_else(|| format!("write a number up to {MAX_LIMIT}"))
+    text.parse().map_err(|_| "write a number of traces".into())
 }
 
 fn parse_tag(text: &str) -> Parsed<(String, String)> {
