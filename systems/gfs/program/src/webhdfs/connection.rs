@@ -5,6 +5,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use futures_util::future::{BoxFuture, Fuse, FusedFuture, FutureExt};
 use http_body_util::BodyExt;
 use hyper::StatusCode;
 use hyper::body::Incoming;
@@ -30,19 +31,23 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The size to which the buffers of a connection grow, in bytes. It also limits a request's head.
 const MAX_BUFFER: usize = 512 << 10;
 
-/// A stream whose writes fail if the other side reads nothing for too long.
+/// A stream whose writes fail if the other side reads nothing for too long. It fails altogether
+/// once its client's CA is revoked, so that a request in progress ends as if the client had left.
 struct Impatient<S> {
     stream: S,
     stall: Option<Pin<Box<Sleep>>>,
+    revocation: Option<Fuse<BoxFuture<'static, ()>>>,
 }
 
 /// Serves one connection until its client leaves.
 pub async fn serve(access: &Access, stream: TcpStream, files: &FileSystem) -> io::Result<()> {
     let address = stream.local_addr()?;
     let mut port = Port { access, files, address, has_tls: false, certificate: None };
-    let stream = Impatient { stream, stall: None };
-    let Some(acceptor) = access.acceptor() else { return converse(&port, stream).await };
-    let stream = acceptor.accept(stream).await?;
+    let stream = Impatient { stream, stall: None, revocation: None };
+    let Some(tls) = access.tls() else { return converse(&port, stream).await };
+    let (mut stream, trust) = tls.trusted.accept(&tls.acceptor, stream).await?;
+    let (socket, _) = stream.get_mut();
+    socket.revocation = Some(trust.revoked().boxed().fuse());
     let certificate = client_certificate(&stream).and_then(|der| Certificate::parse(der).ok());
     port.certificate = certificate.and_then(|it| it.common_name().map(String::from));
     port.has_tls = true;
@@ -108,11 +113,22 @@ fn begin_span(request: &hyper::Request<Incoming>) -> Span {
 }
 
 impl<S: Unpin> Impatient<S> {
+    fn check_trust(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        if let Some(revocation) = &mut self.revocation
+            && (revocation.is_terminated() || revocation.poll_unpin(context).is_ready())
+        {
+            let why = "the CA of its certificate is no longer trusted";
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
+        }
+        Ok(())
+    }
+
     fn watch<T>(
         &mut self,
         context: &mut Context<'_>,
         write: impl FnOnce(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
+        self.check_trust(context)?;
         let result = write(Pin::new(&mut self.stream), context);
         if result.is_ready() {
             self.stall = None;
@@ -130,6 +146,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Impatient<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        self.check_trust(context)?;
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }

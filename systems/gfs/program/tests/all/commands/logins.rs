@@ -1,10 +1,13 @@
 //! Tokens, certificates and TLS.
 
 use std::fs;
+use std::io::Write;
 
+use gfs_client::{Client, Config};
+use node::tls::Credentials;
 use rcgen::{CertificateParams, DnType, KeyPair};
 
-use super::Shell;
+use super::{SMALL_CHUNKS, Shell, noise, wait_until};
 
 #[test]
 fn commands_log_in_with_a_token() {
@@ -34,8 +37,49 @@ fn commands_log_in_with_a_certificate() {
     let it = Shell::with(1, &[trusted, cert, key, "--trust-user-name"]);
     it.refuses("ls", "TLS");
     it.refuses(&format!("ls {}", flags[0]), "certificate");
-    let (bytes, login) = (super::noise(1_100_000), flags.join(" "));
+    let (bytes, login) = (noise(1_100_000), flags.join(" "));
     assert_eq!(it.pipe(&format!("put - /file {login}"), &bytes).2, "");
     assert!(it.pipe(&format!("get /file - {login}"), b"").1 == bytes);
     assert!(!it.console("/files").contains("path=%2Ffile"));
+}
+
+#[test]
+fn a_removed_ca_ends_the_connections_of_its_clients() {
+    let files = tempfile::tempdir().unwrap();
+    let path = |name: &str| files.path().join(name);
+    let [kept, removed] = ["kept", "removed"].map(|name| {
+        let key = KeyPair::generate().unwrap();
+        let mut fields = CertificateParams::new(["127.0.0.1".into()]).unwrap();
+        fields.distinguished_name.push(DnType::CommonName, "admin");
+        fields.distinguished_name.push(DnType::OrganizationName, name);
+        let certificate = fields.self_signed(&key).unwrap().pem();
+        fs::write(path(name), key.serialize_pem() + &certificate).unwrap();
+        certificate
+    });
+    fs::write(path("trusted"), kept.clone() + &removed).unwrap();
+    let flags = [("trusted-ca", "trusted"), ("cert", "kept"), ("key", "kept")];
+    let flags = flags.map(|(flag, name)| format!("--{flag}-file={}", path(name).display()));
+    let it = Shell::with(1, &flags.each_ref().map(String::as_str));
+    let [staying, leaving] = ["kept", "removed"].map(|name| {
+        let tls =
+            Credentials::for_client(Some(path("kept")), Some((path(name), path(name))), false);
+        let tls = Some(tls.unwrap().client());
+        Client::new(Config { tls, ..Config::new(it.endpoints()) }).unwrap()
+    });
+    let [mut staying_upload, leaving_upload] =
+        [(&staying, "/kept"), (&leaving, "/removed")].map(|(client, file)| {
+            let mut upload = client.create(file, SMALL_CHUNKS).unwrap();
+            upload.write_all(&noise(2 << 20)).unwrap();
+            // A file with a stream refuses every other change.
+            wait_until("the stream", || client.truncate(file, 0).is_err());
+            upload
+        });
+
+    fs::write(path("draft"), kept).unwrap();
+    fs::rename(path("draft"), path("trusted")).unwrap();
+    wait_until("the end of the stream", || staying.truncate("/removed", 0).is_ok());
+    assert!(leaving_upload.close().is_err());
+    staying_upload.write_all(b"more").unwrap();
+    staying_upload.close().unwrap();
+    assert_eq!(staying.status("/kept").unwrap().length, (2 << 20) + 4);
 }
