@@ -151,6 +151,11 @@ impl Lengths for Files {
         self.0.get(&file).map_or(0, File::length)
     }
 
+    fn has_same_bytes(&self, one: FileId, other: FileId) -> bool {
+        let bytes = |file| self.0.get(&file).map_or(&[][..], |it| &it.bytes);
+        bytes(one) == bytes(other)
+    }
+
     fn has_writer(&self, file: FileId) -> bool {
         self.0.get(&file).is_some_and(|it| it.has_writer)
     }

@@ -26,6 +26,12 @@ pub trait Lengths {
         self.length(file)
     }
 
+    /// Returns whether two files certainly have the same bytes. One is a copy of the other, or both
+    /// are copies of a third. The default suits only files that never change in place.
+    fn has_same_bytes(&self, one: FileId, other: FileId) -> bool {
+        self.length(one) == self.length(other)
+    }
+
     /// Returns whether a stream is open at the end of a file.
     fn has_writer(&self, file: FileId) -> bool;
 

@@ -1,4 +1,7 @@
 //! The differences between two snapshots of a directory.
+//!
+//! As in HDFS, every path but the new one of a rename is that in the earlier snapshot, in whichever
+//! order the two are named. `distcp -rdiff` relies on that.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -43,8 +46,25 @@ impl Namespace {
                 at.path()
             ),
         };
-        let [old, new] = names.map(|name| self.places(at, directory, name));
-        let (old, new) = (old?, new?);
+        let [from, to] = names.map(|name| self.places(at, directory, name));
+        let (from, to) = (from?, to?);
+        // The present has no name, and is later than every snapshot.
+        let age = |name| self.snapshot(directory.id, name).map_or(u64::MAX, |(_, number)| number);
+        let differences = if age(names[0]) <= age(names[1]) {
+            self.differences(&from, &to, contents)?
+        } else {
+            self.differences(&to, &from, contents)?.into_iter().map(reverse).collect()
+        };
+        Ok(Reply::Differences(differences.into_iter().collect()))
+    }
+
+    /// Returns the changes that lead from an earlier state to a later one.
+    fn differences(
+        &self,
+        old: &Places,
+        new: &Places,
+        contents: &impl Lengths,
+    ) -> Result<BTreeSet<Difference>> {
         let mut differences = BTreeSet::new();
         let mut modified = BTreeSet::new();
         for id in old.keys().chain(new.keys().filter(|id| !old.contains_key(id))) {
@@ -60,13 +80,13 @@ impl Namespace {
                     if (before.parent, &before.name) == (after.parent, &after.name) {
                         continue;
                     }
-                    Difference::Renamed(path(&old, *id), path(&new, *id))
+                    Difference::Renamed(path(old, *id), path(new, *id))
                 }
                 _ if parents.is_empty() => continue,
-                (Some(_), None) => Difference::Deleted(path(&old, *id)),
+                (Some(_), None) => Difference::Deleted(path(old, *id)),
                 // As in HDFS, the path is the one that the parent had before.
                 (None, _) => {
-                    let (parent, name) = (path(&old, parents[0]), &new[id].name);
+                    let (parent, name) = (path(old, parents[0]), &new[id].name);
                     Difference::Created(if parent.is_empty() {
                         name.clone()
                     } else {
@@ -83,8 +103,8 @@ impl Namespace {
         if differences.len() + modified.len() > MAX_DIFFERENCES {
             refuse!(Snapshot, "The snapshots differ in more than {MAX_DIFFERENCES} places.");
         }
-        differences.extend(modified.iter().map(|id| Difference::Modified(path(&old, *id))));
-        Ok(Reply::Differences(differences.into_iter().collect()))
+        differences.extend(modified.iter().map(|id| Difference::Modified(path(old, *id))));
+        Ok(differences)
     }
 
     fn places(&self, at: &Resolved, directory: &Inode, name: &str) -> Result<Places> {
@@ -114,12 +134,29 @@ impl Namespace {
     /// Returns whether two copies of an inode differ. The time of a directory does not count,
     /// because that of a snapshot's top says when it was taken.
     fn differ(&self, before: &Place, after: &Place, contents: &impl Lengths) -> bool {
-        let [before, after] = [before, after].map(|place| {
-            let inode = self.inode(place.inode);
-            let bytes = inode.layout().map(|it| (it, inode.modified, contents.length(inode.id)));
-            (bytes, self.xattrs(&Caller::superuser(), &inode), inode.owner, inode.group, inode.acl)
-        });
-        before != after
+        let [before, after] = [before, after].map(|place| self.inode(place.inode));
+        let xattrs = |inode| self.xattrs(&Caller::superuser(), inode);
+        let has_same_attributes = before.owner == after.owner
+            && before.group == after.group
+            && before.acl == after.acl
+            && before.unix.set_id == after.unix.set_id
+            && xattrs(&before) == xattrs(&after);
+        // The time does not show every write: a client can set it back.
+        let has_same_contents = before.is_directory()
+            || (before.layout() == after.layout()
+                && before.modified == after.modified
+                && contents.has_same_bytes(before.id, after.id));
+        !(has_same_attributes && has_same_contents)
+    }
+}
+
+/// Returns the change that undoes another.
+fn reverse(difference: Difference) -> Difference {
+    match difference {
+        Difference::Created(path) => Difference::Deleted(path),
+        Difference::Deleted(path) => Difference::Created(path),
+        Difference::Renamed(old, new) => Difference::Renamed(new, old),
+        Difference::Modified(_) => difference,
     }
 }
 

@@ -122,6 +122,10 @@ impl Lengths for Editor<'_> {
         self.table.stored(file)
     }
 
+    fn has_same_bytes(&self, one: FileId, other: FileId) -> bool {
+        self.table.has_same_bytes(one, other)
+    }
+
     fn has_writer(&self, file: FileId) -> bool {
         self.table.has_writer(file)
     }

@@ -476,6 +476,12 @@ impl Lengths for Table {
         self.length(file).saturating_sub(self.holes.get(file))
     }
 
+    /// Compares the chunks. A write gives its file another chunk in place of a shared one.
+    fn has_same_bytes(&self, one: FileId, other: FileId) -> bool {
+        let parts = |file| self.extents(file, 0).map(|(_, it)| (it.chunk, it.length, it.written));
+        parts(one).eq(parts(other))
+    }
+
     /// Returns whether a file has a stream that others may not end.
     fn has_writer(&self, file: FileId) -> bool {
         self.stream(file).is_some_and(|it| self.totals.time < it.used.saturating_add(it.idle))

@@ -187,6 +187,11 @@ impl<L: Lengths> Lengths for FrozenLengths<'_, L> {
         self.contents.stored(self.names.bytes_of(file))
     }
 
+    fn has_same_bytes(&self, one: FileId, other: FileId) -> bool {
+        let [one, other] = [one, other].map(|file| self.names.bytes_of(file));
+        one == other || self.contents.has_same_bytes(one, other)
+    }
+
     fn has_writer(&self, file: FileId) -> bool {
         self.contents.has_writer(file)
     }

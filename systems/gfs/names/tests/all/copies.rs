@@ -73,3 +73,38 @@ fn a_file_with_an_open_stream_is_neither_cut_nor_concatenated() {
         assert_eq!(refusal, Exception::IllegalArgument);
     }
 }
+
+#[test]
+fn a_difference_from_a_later_snapshot_has_the_paths_of_the_earlier_one() {
+    let mut example = Example::new();
+    for name in ["cut", "gone"] {
+        example.put(ROOT, &format!("/d/old/{name}"), "text");
+    }
+    example.ok(ROOT, "/d", Change::AllowSnapshots);
+    example.ok(ROOT, "/d", Change::CreateSnapshot("z".into()));
+    example.ok(ROOT, "/d/old", Change::Rename("/d/new".into(), None));
+    example.ok(ROOT, "/d/new/cut", Change::Truncate(1));
+    example.ok(ROOT, "/d/new/gone", DELETE);
+    example.put(ROOT, "/d/new/added", "");
+    example.ok(ROOT, "/d", Change::CreateSnapshot("a".into()));
+
+    let mut expected = ["", "old", "old/cut"].map(|it| Difference::Modified(it.into())).to_vec();
+    expected.push(Difference::Created("old/gone".into()));
+    expected.push(Difference::Deleted("old/added".into()));
+    expected.push(Difference::Renamed("new".into(), "old".into()));
+    for later in ["a", ""] {
+        let found = example.read(ROOT, "/d", Read::Difference(later.into(), "z".into()));
+        assert_eq!(found, Reply::Differences(expected.clone()), "{later}");
+    }
+}
+
+#[test]
+fn a_difference_shows_a_new_set_id_bit() {
+    let mut example = Example::new();
+    example.put(ROOT, "/d/program", "text");
+    example.ok(ROOT, "/d", Change::AllowSnapshots);
+    example.ok(ROOT, "/d", Change::CreateSnapshot("s".into()));
+    example.ok(ROOT, "/d/program", Change::SetPermission(0o4644));
+    let found = example.read(ROOT, "/d", Read::Difference("s".into(), String::new()));
+    assert_eq!(found, Reply::Differences(vec![Difference::Modified("program".into())]));
+}

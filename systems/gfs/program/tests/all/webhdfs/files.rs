@@ -135,3 +135,32 @@ fn nothing_that_matters_is_ignored() {
     }
     assert_eq!(client.ok("GET /?op=GETFILESTATUS", b"").json()["FileStatus"]["childrenNum"], 0);
 }
+
+#[test]
+fn a_snapshot_difference_shows_a_write_whose_time_was_set_back() {
+    let (_cluster, mut client) = start(1, &["--trust-user-name"]);
+    let set_time = |name| format!("PUT /d/{name}?op=SETTIMES&modificationtime=1000");
+    let names = ["refilled", "same", "written"];
+    for name in names {
+        client.ok(&format!("PUT /d/{name}?op=CREATE&data=true"), b"old");
+        client.ok(&set_time(name), b"");
+    }
+    client.ok("PUT /d?op=ALLOWSNAPSHOT", b"");
+    client.ok("PUT /d?op=CREATESNAPSHOT&snapshotname=s", b"");
+    client.ok("POST /d/written?op=WRITE&data=true&offset=0", b"new");
+    client.ok("POST /d/refilled?op=TRUNCATE&newlength=1", b"");
+    client.ok("POST /d/refilled?op=APPEND&data=true", b"ne");
+    client.ok("POST /d/same?op=APPEND&data=true", b"er");
+    client.ok("POST /d/same?op=TRUNCATE&newlength=3", b"");
+    for name in names {
+        client.ok(&set_time(name), b"");
+    }
+    client.ok("PUT /d?op=CREATESNAPSHOT&snapshotname=t", b"");
+    for later in ["t", ""] {
+        let request = format!("GET /d?op=GETSNAPSHOTDIFF&oldsnapshotname=s&snapshotname={later}");
+        let report = client.ok(&request, b"").json();
+        let expected =
+            ["refilled", "written"].map(|it| json!({"sourcePath": it, "type": "MODIFY"}));
+        assert_eq!(report["SnapshotDiffReport"]["diffList"], json!(expected), "{later}");
+    }
+}
