@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use commands::failure::Failure;
 use commands::system::Logins;
-use net::tls::{Acceptor, FIRST_BYTE, TlsStream, client_certificate};
+use net::tls::{Acceptor, FIRST_BYTE, TlsStream, Trust, TrustedCas, client_certificate};
 use node::tls::{Certificate, Ciphers, Credentials, TlsFiles, TlsPolicy, TlsVersion};
 use tokio::net::TcpStream;
 use zookeeper::acl::Id;
@@ -48,7 +48,13 @@ pub struct Access {
     #[command(flatten)]
     pub login: LoginFlags,
     #[arg(skip)]
-    acceptor: Arc<OnceLock<Acceptor>>,
+    tls: Arc<OnceLock<ClientTls>>,
+}
+
+/// The TLS of the client ports.
+pub struct ClientTls {
+    acceptor: Acceptor,
+    trusted: TrustedCas,
 }
 
 /// A client port.
@@ -63,14 +69,16 @@ pub enum Port {
 pub enum Accepted {
     Plain(TcpStream),
     /// With the subject of the client's certificate.
-    Tls(Box<TlsStream<TcpStream>>, Option<Id>),
+    Tls(Box<TlsStream<TcpStream>>, Option<Id>, Trust),
 }
 
 impl Access {
     /// Reads the files. A node notices changes of them while it runs.
     pub fn load(&self) -> Result<(), Failure> {
         if let Some((certificate, key)) = self.cert_file.clone().zip(self.key_file.clone()) {
-            _ = self.acceptor.set(self.open_acceptor(certificate, key).map_err(Failure::new)?);
+            let acceptor = self.open_acceptor(certificate, key).map_err(Failure::new)?;
+            let trusted = TrustedCas::open(self.trusted_ca_file.as_deref());
+            _ = self.tls.set(ClientTls { acceptor, trusted: trusted.map_err(Failure::new)? });
         }
         self.login.load()
     }
@@ -92,8 +100,8 @@ impl Access {
         self.cert_file.is_some() && !self.allow_plaintext && self.secure_listen.is_none()
     }
 
-    /// Returns the acceptor if the client begins with TLS. The error says why it is refused.
-    pub async fn choose(&self, stream: &TcpStream, port: Port) -> io::Result<Option<&Acceptor>> {
+    /// Returns the TLS if the client begins with it. The error says why it is refused.
+    pub async fn choose(&self, stream: &TcpStream, port: Port) -> io::Result<Option<&ClientTls>> {
         let needs_tls = port == Port::Secure || self.has_only_tls();
         if !needs_tls && !self.allow_plaintext {
             return Ok(None);
@@ -103,7 +111,7 @@ impl Access {
             return Err(ErrorKind::UnexpectedEof.into());
         }
         if first == [FIRST_BYTE] {
-            return Ok(Some(self.acceptor.get().expect("A node loads its flags first.")));
+            return Ok(Some(self.tls.get().expect("A node loads its flags first.")));
         }
         if needs_tls {
             return Err(io::Error::new(ErrorKind::PermissionDenied, "it does not speak TLS"));
@@ -131,10 +139,10 @@ impl Access {
 
 impl Accepted {
     /// Establishes TLS.
-    pub async fn with_tls(stream: TcpStream, acceptor: &Acceptor) -> io::Result<Accepted> {
-        let stream = acceptor.accept(stream).await?;
+    pub async fn with_tls(stream: TcpStream, tls: &ClientTls) -> io::Result<Accepted> {
+        let (stream, trust) = tls.trusted.accept(&tls.acceptor, stream).await?;
         let own = client_certificate(&stream).and_then(|der| Certificate::parse(der).ok());
         let subject = own.map(|certificate| Id::X509(certificate.distinguished_name()));
-        Ok(Accepted::Tls(Box::new(stream), subject))
+        Ok(Accepted::Tls(Box::new(stream), subject, trust))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
+use std::future::pending;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -77,17 +78,16 @@ async fn establish(
         Ok(Accepted::Plain(mut stream)) => {
             let (reader, writer) = stream.split();
             let peer = Peer { port, remote, is_secure: false, subject: None, is_welcome };
-            serve(front, peer, reader, writer).await
+            serve(front, peer, pending(), reader, writer).await
         }
-        Ok(Accepted::Tls(stream, subject)) => {
+        Ok(Accepted::Tls(stream, subject, trust)) => {
             let (reader, writer) = tokio::io::split(Buffered(stream));
-            serve(
-                front,
-                Peer { port, remote, is_secure: true, subject, is_welcome },
-                reader,
-                writer,
-            )
-            .await
+            let peer = Peer { port, remote, is_secure: true, subject, is_welcome };
+            let revoked = async {
+                trust.revoked().await;
+                front.log_refusal(remote, "the CA of its certificate is no longer trusted");
+            };
+            serve(front, peer, revoked, reader, writer).await
         }
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             front.count(|it| it.failed_tls_handshakes += 1);
@@ -110,13 +110,20 @@ async fn secure(stream: TcpStream, port: Port, front: &Front) -> io::Result<Acce
     }
 
     let chosen = timeout(HANDSHAKE_TIMEOUT, front.flags.access.choose(&stream, port)).await??;
-    let Some(acceptor) = chosen else { return Ok(Accepted::Plain(stream)) };
+    let Some(tls) = chosen else { return Ok(Accepted::Plain(stream)) };
     front.count(|it| it.open_tls_handshakes += 1);
     let _open = Open(front);
-    Accepted::with_tls(stream, acceptor).await
+    Accepted::with_tls(stream, tls).await
 }
 
-async fn serve<R, W>(front: &Front, peer: Peer, reader: R, mut writer: W) -> io::Result<()>
+/// Serves a word or a session. The connection of a session ends when `revoked` returns.
+async fn serve<R, W>(
+    front: &Front,
+    peer: Peer,
+    revoked: impl Future<Output = ()>,
+    reader: R,
+    mut writer: W,
+) -> io::Result<()>
 where
     R: AsyncRead + Unpin,
     W: AsyncWrite + Unpin,
@@ -168,7 +175,7 @@ where
     let identity =
         Identity { address: Some(peer.remote.ip()), logins: Vec::from_iter(peer.subject) };
     let logins = Logins::new(&front.flags.access.login, identity);
-    let served = connection.run(hello, logins, &mut frames, &mut writer).await;
+    let served = connection.run(hello, logins, revoked, &mut frames, &mut writer).await;
     front.unregister(id).await;
     served.and(frames.linger(writer).await)
 }
@@ -189,6 +196,7 @@ impl Connection<'_> {
         &self,
         mut hello: Hello,
         logins: Logins<'_>,
+        revoked: impl Future<Output = ()>,
         frames: &mut Frames<'_, impl AsyncRead + Unpin>,
         writer: &mut (impl AsyncWrite + Unpin),
     ) -> io::Result<()> {
@@ -222,7 +230,8 @@ impl Connection<'_> {
         let logins = RefCell::new(logins);
         tokio::select! {
             biased;
-            // It comes first, so that a busy client cannot starve it.
+            // These two come first, so that a busy client cannot starve them.
+            () = revoked => Ok(()),
             () = self.notice_revocation(&logins) => Ok(()),
             written = self.write(writer) => written,
             () = self.read(frames, &logins, welcome.session) => Ok(()),
@@ -451,7 +460,7 @@ impl Connection<'_> {
             }
             sleep(REVOCATION_INTERVAL).await;
         }
-        std::future::pending().await
+        pending().await
     }
 
     /// Returns once no request has arrived for the timeout of the session.

@@ -1,12 +1,16 @@
 //! The settings of TLS for clients, for the AdminServer and between the servers.
 
-use std::io::{Read, Write};
+use std::fs;
+use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
 use node::tls::Credentials;
 use rustls::{CipherSuite, ClientConnection, StreamOwned};
+use synod_zookeeper::wire::Hello;
+use synod_zookeeper::wire::jute::Writer;
+use synod_zookeeper::wire::opcode as op;
 
-use crate::client::exchange;
+use crate::client::{eventually, exchange, new_session};
 use crate::site::Site;
 use crate::stores::path;
 
@@ -85,4 +89,48 @@ fn a_wanted_certificate_may_be_missing_or_of_version_1_but_not_untrusted() {
     assert!(is_answered(None));
     assert!(is_answered(Some("version-1.pem")));
     assert!(!is_answered(Some("plain.pem")));
+}
+
+/// Sends a frame, and reads the one that answers it.
+fn call(stream: &mut (impl Read + Write), frame: &[u8]) -> io::Result<()> {
+    stream.write_all(frame)?;
+    let mut length = [0; 4];
+    stream.read_exact(&mut length)?;
+    stream.read_exact(&mut vec![0; u32::from_be_bytes(length) as usize])
+}
+
+#[test]
+fn a_removed_ca_ends_the_connections_of_its_clients() {
+    let mut site = Site::new();
+    let [trusted, draft] = ["trusted.pem", "draft"].map(|name| site.folder.path().join(name));
+    let trust = |names: &[&str]| {
+        let texts = names.iter().map(|name| fs::read_to_string(path(name)).unwrap());
+        fs::write(&draft, String::from_iter(texts)).unwrap();
+        fs::rename(&draft, &trusted).unwrap();
+    };
+    trust(&["plain.pem", "authority.pem"]);
+    site.start_alone(&format!(
+        "secureClientPort={}\nssl.clientAuth=want\n\
+         ssl.keyStore.location={}\nssl.trustStore.location={}\n",
+        site.port(1) + 3,
+        path("plain.pem").display(),
+        trusted.display(),
+    ));
+    let mut hello = Vec::new();
+    Hello { handshake: new_session(40_000), can_be_read_only: None }.encode(&mut hello);
+    let mut ping = Vec::new();
+    Writer(&mut ping).frame(|it| it.int(-2).int(op::PING));
+    let [mut anonymous, mut kept, mut removed] = [None, Some("plain.pem"), Some("version-1.pem")]
+        .map(|identity| {
+            let mut stream = connect(&site.address(1, 3), identity);
+            call(&mut stream, &hello).unwrap();
+            stream
+        });
+    trust(&["plain.pem"]);
+    eventually(|| {
+        call(&mut anonymous, &ping).unwrap();
+        call(&mut kept, &ping).unwrap();
+        call(&mut removed, &ping).err()
+    });
+    call(&mut kept, &ping).unwrap();
 }
