@@ -53,8 +53,8 @@ pub struct ZooKeeper {
     /// Let clients that may write /zookeeper/config add, promote and remove members
     #[arg(long)]
     pub reconfig_enabled: bool,
-    /// While this node is the only member, list nobody in /zookeeper/config, and let no local
-    /// user but its own and root back up, import or change the members
+    /// While this node is the only member, list nobody in /zookeeper/config, and let only its own
+    /// user and root back up or change the members without a credential
     #[arg(long)]
     pub standalone: bool,
     /// Leave the client addresses out of /zookeeper/config, so that clients behind a proxy or NAT

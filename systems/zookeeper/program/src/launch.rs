@@ -75,6 +75,11 @@ impl Launch {
         serde_json::from_str(&env::var(VARIABLE).ok()?).ok()
     }
 
+    /// Returns the path of `zoo.cfg`, which is the last argument before `--`.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        self.arguments.iter().take_while(|word| *word != "--").last().map(Path::new)
+    }
+
     /// Replaces this process by `start`, with the same arguments and these further flags.
     pub fn start_again(&self, flags: &[&str]) -> Result<Infallible, Failure> {
         let words = ["start"].iter().chain(flags).map(OsString::from);

@@ -2,14 +2,21 @@
 //!
 //! A backup has every znode and the passwords of all sessions, so it always needs a credential, or
 //! the node's own user. The other questions are those of servers that join. As in ZooKeeper, a
-//! firewall must keep other machines from asking them, but none separates the users of one machine.
+//! firewall must keep other machines from asking an ensemble, but none separates the users of one
+//! machine. A standalone ZooKeeper has no peer port, so its site has no such firewall: other
+//! machines may join only once the operator has made it part of an ensemble.
 
 use commands::system::only_reads_members;
+use node::Config;
 use node::peers::Question;
-use node::{Config, Status};
+use replica::joiner::Response;
 
-use crate::backup;
+use crate::front::Front;
 use crate::machine::is_remote;
+use crate::{backup, config, migrate};
+
+pub const STANDALONE: &str = "it is a standalone server, which other machines cannot join. Add \
+    the lines of all servers to its zoo.cfg, or start it with --peer-token-file or --open-peer-port";
 
 const REFUSAL: &str = "on its machine, only the node's own user and root may do this. \
     Run the command as one of them, or start the node with --open-peer-port";
@@ -17,48 +24,74 @@ const REFUSAL: &str = "on its machine, only the node's own user and root may do 
 const REMOTE_BACKUP: &str = "a backup bypasses the ACLs, so another machine needs a credential. \
     Run it on the node's machine, or start the node with --peer-token-file or --open-peer-port";
 
-/// The flags that concern the peer port.
-#[derive(Clone, Copy)]
-pub struct Policy {
-    pub is_open: bool,
-    pub is_standalone: bool,
+/// The decision on a question.
+pub enum Verdict {
+    Admit,
+    Refuse(String),
+    /// It depends on [`is_ensemble`].
+    AdmitToEnsemble,
 }
 
-impl Policy {
-    /// Fails if the sender of a question may not ask it. Only Linux can name the sender's user.
-    pub fn check(
-        self,
-        question: &Question,
-        config: &Config,
-        status: &Status,
-    ) -> Result<(), String> {
-        if self.is_open || question.has_credential() || only_reads_members(&question.bytes) {
-            return Ok(());
-        }
-        let is_backup = question.bytes.first() == Some(&backup::QUESTION);
-        let is_on_loopback = is_on_loopback(config);
-        let is_alone = self.is_standalone && status.connected().len() <= 1;
-        if !is_on_loopback && !is_alone && !is_backup {
-            return Ok(());
-        }
-        // A socket without an owner does not show that its sender is remote, because a local user
-        // may have closed half of it.
-        if !is_on_loopback && question.addresses().is_ok_and(|(_, sender)| is_remote(sender)) {
-            return if is_backup { Err(REMOTE_BACKUP.into()) } else { Ok(()) };
-        }
-        if !cfg!(target_os = "linux") {
-            return Ok(());
-        }
-        match question.addresses().and_then(socket_owner::is_root_or_self) {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(REFUSAL.into()),
-            Err(error) => Err(format!("it cannot identify the caller ({error}), and {REFUSAL}")),
+/// Decides whether the sender of a question may ask it. Only Linux can name the sender's user.
+pub fn check(question: &Question, Front { flags, config, node, .. }: &Front) -> Verdict {
+    if flags.open_peer_port || question.has_credential() || only_reads_members(&question.bytes) {
+        return Verdict::Admit;
+    }
+    let kind = question.bytes.first().copied();
+    let is_backup = kind == Some(backup::QUESTION);
+    let is_on_loopback = is_on_loopback(config);
+    let is_alone = flags.standalone && node.status().connected().len() <= 1;
+    if !is_on_loopback && !is_alone && !is_backup {
+        return Verdict::Admit;
+    }
+    // A socket without an owner does not show that its sender is remote, because a local user
+    // may have closed half of it.
+    if !is_on_loopback && question.addresses().is_ok_and(|(_, sender)| is_remote(sender)) {
+        return match kind {
+            Some(backup::QUESTION) => Verdict::Refuse(REMOTE_BACKUP.into()),
+            // An import reads nothing, and only a tree without znodes takes it.
+            Some(migrate::QUESTION) => Verdict::Admit,
+            _ => Verdict::AdmitToEnsemble,
+        };
+    }
+    if !cfg!(target_os = "linux") {
+        return Verdict::Admit;
+    }
+    match question.addresses().and_then(socket_owner::is_root_or_self) {
+        Ok(true) => Verdict::Admit,
+        Ok(false) => Verdict::Refuse(REFUSAL.into()),
+        Err(error) => {
+            Verdict::Refuse(format!("it cannot identify the caller ({error}), and {REFUSAL}"))
         }
     }
 }
 
+/// Returns whether a node that has started as a standalone server has further members by now, or
+/// its files describe an ensemble.
+pub async fn is_ensemble(front: &Front) -> bool {
+    if front.node.report().await.is_some_and(|report| report.members.len() > 1) {
+        return true;
+    }
+    let Some(launch) = front.launch.clone() else { return false };
+    let read = move || launch.file().is_some_and(config::describes_ensemble);
+    tokio::task::spawn_blocking(read).await.unwrap_or(false)
+}
+
+/// Answers with a failure, in the form that the sender's command expects.
+pub fn refuse(question: Question, why: String) {
+    let answer = match question.bytes.first() {
+        Some(&backup::QUESTION) => postcard::to_allocvec(&Err::<(), _>(why)).ok(),
+        Some(&migrate::QUESTION) => Some(why.into_bytes()),
+        _ => serde_json::to_vec(&Response::Failed(why)).ok(),
+    };
+    question.answer(&answer.expect("A string can be encoded."));
+}
+
 /// Warns if other machines can join without a credential.
-pub fn warn_if_open(config: &Config) {
+pub fn warn_if_open(Front { config, flags, .. }: &Front) {
+    if flags.standalone && !flags.open_peer_port {
+        return;
+    }
     let has_certificates = config.tls.as_ref().is_some_and(|tls| tls.requires_certificates());
     if config.peer_access.token.is_none() && !has_certificates && !is_on_loopback(config) {
         tracing::warn!(

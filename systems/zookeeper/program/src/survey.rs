@@ -6,9 +6,12 @@ use std::time::{Duration, Instant};
 
 use node::peers::Access;
 use node::tls::Credentials;
-use node::{Address, Config, Engine};
+use node::{Address, Config, Engine, Protocol};
 use replica::joiner::{Inquiry, Response, Roster};
 use zookeeper::server_list::ServerList;
+
+/// The protocol of the peer ports.
+pub const PROTOCOL: Protocol = Protocol::Zab;
 
 /// The question that a node answers with its [`ServerList`] in JSON, or with `null`.
 pub const LIST: &[u8] = &[5];

@@ -13,7 +13,7 @@ use node::admin::Page;
 use node::peers::Question;
 use node::request_queue::lock;
 use node::{Address, Config, Handle, Protocol};
-use replica::joiner::{Place, Response};
+use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
 use zookeeper::reconfiguration::is_loopback;
@@ -27,6 +27,7 @@ use crate::front::{Front, Process};
 use crate::monitor::meter::{self, Meter};
 use crate::monitor::metered::Metered;
 use crate::monitor::statistics::millis;
+use crate::peer_port::Verdict;
 use crate::{backup, browser, connection, migrate, peer_port, ports, reconfig, restart, survey};
 
 /// The database of ZooKeeper on every node, with that node's connections.
@@ -79,8 +80,8 @@ impl System for ZooKeeper {
             has_linearizable_reads: self.linearizable_reads,
             has_read_only_mode: self.read_only_mode,
             awaits_import: self.await_import,
-            // A client's `reconfig` begins with the line of the first server.
-            is_standalone: self.standalone && !self.reconfig_enabled,
+            is_standalone: self.standalone,
+            has_reconfig: self.reconfig_enabled,
             hides_client_addresses: self.hide_client_addresses,
             checks_formats: true,
             ..Settings::default()
@@ -139,7 +140,7 @@ impl System for ZooKeeper {
 }
 
 impl Replication for Ensemble {
-    const PROTOCOL: Protocol = Protocol::Zab;
+    const PROTOCOL: Protocol = survey::PROTOCOL;
     const NEEDS_LEADER: bool = true;
 
     type Process = Process;
@@ -176,7 +177,7 @@ impl Replication for Ensemble {
         front.count(|it| it.recovery_times.add(millis(self.created.elapsed())));
         // Where clients must log in, the platform warns.
         if !self.flags.access.is_restricted() {
-            peer_port::warn_if_open(config);
+            peer_port::warn_if_open(&front);
         }
         restart::watch(&front);
         ports::start(&front);
@@ -197,18 +198,21 @@ impl Replication for Ensemble {
             question.answer(&answer.expect("Both are valid JSON."));
             return None;
         }
-        let ZooKeeper { open_peer_port: is_open, standalone: is_standalone, .. } = front.flags;
-        let policy = peer_port::Policy { is_open, is_standalone };
-        let Err(why) = policy.check(&question, &front.config, front.node.status()) else {
-            return Some(question);
-        };
-        // Each command expects a failure in the form of its own answers.
-        let answer = match question.bytes.first() {
-            Some(&backup::QUESTION) => postcard::to_allocvec(&Err::<(), _>(why)).ok(),
-            Some(&migrate::QUESTION) => Some(why.into_bytes()),
-            _ => serde_json::to_vec(&Response::Failed(why)).ok(),
-        };
-        question.answer(&answer.expect("A string can be encoded."));
+        match peer_port::check(&question, front) {
+            Verdict::Admit => return Some(question),
+            Verdict::Refuse(why) => peer_port::refuse(question, why),
+            Verdict::AdmitToEnsemble => {
+                let front = front.clone();
+                tokio::spawn(async move {
+                    if !peer_port::is_ensemble(&front).await {
+                        return peer_port::refuse(question, peer_port::STANDALONE.into());
+                    }
+                    let answer =
+                        Ensemble::answer(&question.bytes, &front.config, &front.node).await;
+                    question.answer(&answer);
+                });
+            }
+        }
         None
     }
 

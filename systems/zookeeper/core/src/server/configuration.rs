@@ -46,11 +46,16 @@ impl<O: Order<Command = Ordered>> Server<O> {
         let is_same = rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(b"version="));
         // A newer version also keeps out the delayed command of an earlier leader. A standalone
         // server does without it, since any command would write into its empty znode.
-        if is_same && (versions.znode >= versions.members || self.settings.is_standalone) {
+        if is_same && (versions.znode >= versions.members || self.is_unlisted()) {
             self.checked_configuration = Some(versions);
             return None;
         }
         Some(Command::Configure(versions.members.max(versions.znode + 1), wanted))
+    }
+
+    /// Returns whether the znode is empty while this node is the only member.
+    fn is_unlisted(&self) -> bool {
+        self.settings.is_standalone && !self.settings.has_reconfig
     }
 
     fn versions(&self) -> Option<Versions> {
@@ -60,7 +65,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
 
     fn server_lines(&self, directory: &Directory) -> String {
         let is_alone = directory.members().count() == 1;
-        if is_alone && self.settings.is_standalone {
+        if is_alone && self.is_unlisted() {
             return String::new();
         }
         let addresses = directory.members().filter_map(|(_, member)| member.clients.first());

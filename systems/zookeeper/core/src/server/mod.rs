@@ -78,6 +78,8 @@ pub struct Settings {
     /// Whether this node, while it is the only member, lists nobody in `/zookeeper/config` and
     /// ignores the messages of other nodes.
     pub is_standalone: bool,
+    /// Whether a standalone node lists itself after all. A client's `reconfig` begins with its line.
+    pub has_reconfig: bool,
     /// Whether `/zookeeper/config` omits the client addresses while this node leads.
     pub hides_client_addresses: bool,
     /// The weight at which a batch is full. The transaction that reaches it is still included.
@@ -98,6 +100,7 @@ impl Default for Settings {
             awaits_import: false,
             patience: Duration::from_secs(1),
             is_standalone: false,
+            has_reconfig: false,
             hides_client_addresses: false,
             batch_weight: 256 << 10,
             checks_formats: false,

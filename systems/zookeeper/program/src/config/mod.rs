@@ -208,6 +208,14 @@ impl Site {
     }
 }
 
+/// Returns whether a server that started from this `zoo.cfg` now would not be standalone.
+pub(crate) fn describes_ensemble(file: &Path) -> bool {
+    let start = Start { file: file.into(), print: true, ..Start::default() };
+    let Ok((mut settings, _, data)) = start.read() else { return false };
+    settings.take_servers(|| myid(&data.join("myid")));
+    !settings.has_flag("standalone")
+}
+
 /// Translates the text of a `zoo.cfg` for the server with the id 1, and discards the result.
 pub fn translate_text(text: &str) {
     let left = properties::parse(text).into_iter().map(|it| (it.key.clone(), it)).collect();

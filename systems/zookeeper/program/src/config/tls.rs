@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use commands::failure::Failure;
-use commands::system::{Replication, System};
+use commands::system::System;
 use net::Token;
 use node::peers::{Access, LoginSecret};
 use node::tls::{Certificate, Ciphers, Credentials, HostRule, TlsFiles, TlsPolicy, TlsVersion};
@@ -19,8 +19,7 @@ use super::properties::Property;
 use super::servers::Servers;
 use crate::flags::ZooKeeper;
 use crate::keystore::{self, Conversion, Purpose};
-use crate::survey::Caller;
-use crate::system::Ensemble;
+use crate::survey::{Caller, PROTOCOL};
 
 /// The settings of both kinds of ports that change nothing here.
 const WITHOUT_EFFECT: [&str; 5] = [
@@ -150,7 +149,7 @@ impl Settings {
         access.allows_no_token = self.has_flag("allow-peers-without");
         access.login_secret = self.logins_file().map(|file| LoginSecret::File(file.into()));
         access.allows_no_tls = self.has_flag("allow-peers-without");
-        Ok(Caller { engine: Engine::new(ZooKeeper::NUMBER, Ensemble::PROTOCOL), tls, access })
+        Ok(Caller { engine: Engine::new(ZooKeeper::NUMBER, PROTOCOL), tls, access })
     }
 
     /// Returns the same credentials, as flags of a command that calls a member.

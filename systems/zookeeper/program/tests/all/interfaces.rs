@@ -3,12 +3,13 @@
 use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
+use std::process::Command;
 
 use rcgen::{CertificateParams, DnType, KeyPair};
 
 use crate::client::eventually;
-use crate::run;
 use crate::site::Site;
+use crate::{PROGRAM, run};
 
 #[test]
 #[cfg(target_os = "linux")]
@@ -55,10 +56,60 @@ fn a_node_warns_if_its_peer_port_bypasses_the_acls() {
     for (flags, warns) in [(&[everywhere][..], true), (&[everywhere, &token], false), (&[], false)]
     {
         let mut site = Site::new();
-        site.start_with(1, &site.lines(&[1]), flags);
+        site.start_with(1, &(site.lines(&[1]) + "standaloneEnabled=false"), flags);
         site.server(1).wait_for("ready to serve");
         assert_eq!(site.server(1).log().contains("despite its ACL"), warns, "{flags:?}");
     }
+}
+
+/// Gives this shell the address 198.51.100.1, and the command `far` a network with 198.51.100.2.
+const TWO_MACHINES: &str = r#"
+    set -e
+    touch network; unshare --net=network true
+    far() { nsenter --net=network "$@"; }
+    test -z "$(ip -o address; far ip -o address)" # Neither is a real network.
+    ip link add name near type veth peer name far netns ./network
+    ip address add 198.51.100.1/24 dev near; ip link set near up; ip link set lo up
+    far sh -c 'ip address add 198.51.100.2/24 dev far; ip link set far up; ip link set lo up'
+"#;
+
+/// The second machine tries to join a standalone server, before and after an edit of its file.
+const GROWTH: &str = r#"
+    await() { until grep -q -E "$1" "$2"; do sleep 0.1; done; }
+    for id in 1 2; do
+        mkdir $id; echo $id >$id/myid; touch $id.log
+        printf '%s\n' dataDir=$id clientPort=2181 server.1=198.51.100.1:2888:3888 >$id.cfg
+    done
+    line=server.2=198.51.100.2:2888:3888
+    echo $line >>2.cfg
+    "$0" start 1.cfg >1.log 2>&1 &
+    await 'ready to serve' 1.log
+    far "$0" start 2.cfg >2.log 2>&1 &
+    await 'ready to serve|cannot join' 2.log
+    grep 'standalone server' 2.log
+    wait $! || true
+    echo $line >>1.cfg
+    far "$0" start 2.cfg >>2.log 2>&1 &
+    await 'ready to serve' 2.log
+"#;
+
+#[test]
+fn another_machine_joins_a_standalone_server_only_once_its_file_lists_more() {
+    let run = |script: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let mut command = Command::new("timeout");
+        command.args(["-s", "KILL", &testkit::DEADLINE.as_secs().to_string()]);
+        // With the outer /proc, the script's `unshare` would bind another process's network.
+        command.args(["unshare", "--net", "--mount-proc", "--pid", "--fork", "--kill-child"]);
+        command.args(["sh", "-c", script, PROGRAM]).current_dir(&folder);
+        let has_succeeded = command.output().is_ok_and(|output| output.status.success());
+        let logs = ["1.log", "2.log"].map(|name| fs::read_to_string(folder.path().join(name)));
+        if has_succeeded { Ok(()) } else { Err(String::from_iter(logs.into_iter().flatten())) }
+    };
+    if run(TWO_MACHINES).is_err() {
+        return eprintln!("SKIPPED: two networks need root on Linux, and iproute2");
+    }
+    run(&format!("{TWO_MACHINES}{GROWTH}")).unwrap_or_else(|logs| panic!("{logs}"));
 }
 
 /// Returns the settings for a self-signed certificate that has only a common name.
