@@ -38,6 +38,7 @@ pub struct Client {
     /// The token that takes the place of the one in the settings.
     token: Option<Token>,
     uses_reserve: bool,
+    umask: Option<u16>,
 }
 
 struct Shared {
@@ -71,7 +72,7 @@ impl Client {
             servers: Mutex::default(),
             failures: Mutex::default(),
         });
-        Ok(Client { shared, token: None, uses_reserve: false })
+        Ok(Client { shared, token: None, uses_reserve: false, umask: None })
     }
 
     /// Returns a client that sends this token, and so follows the changes of its file.
@@ -90,6 +91,21 @@ impl Client {
     #[must_use]
     pub fn using_reserve(&self) -> Client {
         Client { uses_reserve: true, ..self.clone() }
+    }
+
+    /// Returns a clone whose new files and directories lack these permission bits, in place of
+    /// 0o022. As in HDFS, a default ACL of their parent overrides that.
+    #[must_use]
+    pub fn with_umask(&self, umask: u16) -> Client {
+        Client { umask: Some(umask), ..self.clone() }
+    }
+
+    /// Adds the permission bits to a request that creates something, if there is a umask.
+    pub(crate) fn add_mode(&self, request: Request, unmasked: u16) -> Request {
+        let Some(umask) = self.umask else { return request };
+        request
+            .with("permission", format_args!("{:o}", unmasked & !umask))
+            .with("unmaskedpermission", format_args!("{unmasked:o}"))
     }
 
     /// Returns the settings.

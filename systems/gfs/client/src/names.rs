@@ -47,7 +47,8 @@ impl Client {
 
     /// Creates a directory and its parents, unless they exist.
     pub fn mkdirs(&self, path: &str) -> Result<(), Error> {
-        self.call(&Request::new(Method::PUT, path, "MKDIRS").repeatable()).map(drop)
+        let request = Request::new(Method::PUT, path, "MKDIRS").repeatable();
+        self.call(&self.add_mode(request, 0o777)).map(drop)
     }
 
     /// Renames a file or a tree atomically. `to` must not exist, and its parent must.

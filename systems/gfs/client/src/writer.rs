@@ -30,7 +30,7 @@ impl Client {
     /// Creates an empty file and its parents, and returns a stream to it. Others see the file at
     /// once. To publish only a whole file, write it under another name and rename it.
     pub fn create(&self, path: &str, options: CreateOptions) -> Result<Writer, Error> {
-        let id = self.fetch(&creation(path, options).with("returnid", true), "/long")?;
+        let id = self.fetch(&self.creation(path, options).with("returnid", true), "/long")?;
         Ok(Writer::new(self, path, id))
     }
 
@@ -41,7 +41,7 @@ impl Client {
 
     /// Creates a file with these bytes, and its parents, in one request.
     pub fn write(&self, path: &str, bytes: &[u8], options: CreateOptions) -> Result<(), Error> {
-        self.upload(&creation(path, options), bytes).map(drop)
+        self.upload(&self.creation(path, options), bytes).map(drop)
     }
 
     /// Writes bytes at any offset of a file. A gap before them reads as zeros. The bytes of
@@ -51,15 +51,16 @@ impl Client {
         let request = Request::new(Method::POST, path, "WRITE").with("data", true);
         self.upload(&request.with("offset", offset), bytes).map(drop)
     }
-}
 
-fn creation(path: &str, options: CreateOptions) -> Request {
-    Request::new(Method::PUT, path, "CREATE")
-        .with("data", true)
-        .with("overwrite", options.overwrite)
-        .with_some("createparent", options.needs_parent.then_some(false))
-        .with_some("replication", options.replication)
-        .with_some("blocksize", options.chunk_size)
+    fn creation(&self, path: &str, options: CreateOptions) -> Request {
+        let request = Request::new(Method::PUT, path, "CREATE")
+            .with("data", true)
+            .with("overwrite", options.overwrite)
+            .with_some("createparent", options.needs_parent.then_some(false))
+            .with_some("replication", options.replication)
+            .with_some("blocksize", options.chunk_size);
+        self.add_mode(request, 0o666)
+    }
 }
 
 /// A stream to the end of a file. Its bytes are durable only when [`Writer::close`] returns `Ok`;

@@ -13,11 +13,16 @@ use serde::{Deserialize, Serialize};
 use crate::extras::{Container, Extras};
 use crate::formats::codec::Codec;
 use crate::formats::input::Framing;
+use crate::storage::modes::Umask;
 use crate::storage::{Identity, Location, Storage};
 
 /// The version of the encoding of a [`Plan`] and its splits. A worker refuses a later one.
-/// Format 3 has the encoding of format 2, with further variants. Its nodes publish side files.
-pub const FORMAT: u8 = 3;
+/// Format 4 adds the umask.
+pub const FORMAT: u8 = 4;
+
+/// The version whose nodes publish side files. It has the encoding of format 2, with further
+/// variants.
+pub const SIDE_FILES_FORMAT: u8 = 3;
 
 /// The version that has added the [`Extras`].
 const EXTRAS_FORMAT: u8 = 2;
@@ -80,6 +85,9 @@ pub struct Plan {
     /// drop them.
     #[serde(skip)]
     pub allows_side_files: bool,
+    /// The umask of the output, unless that is the usual one. It follows the extras in format 4.
+    #[serde(skip)]
+    pub umask: Option<Umask>,
 }
 
 /// A file that every program finds in its working folder.
@@ -156,11 +164,14 @@ impl Fingerprint {
 impl Plan {
     /// Returns the lowest format in which no worker would ignore one of its settings.
     pub fn format(&self) -> u8 {
+        if self.umask.is_some() {
+            return FORMAT;
+        }
         if self.allows_side_files
             || matches!(self.extras.input.framing, Framing::Objects { .. })
             || matches!(self.extras.output.container, Container::NumberedSequence(_))
         {
-            return FORMAT;
+            return SIDE_FILES_FORMAT;
         }
         let is_first = self.extras == Extras::default()
             && self.codec.is_none_or(Codec::is_in_first_format)
@@ -172,6 +183,9 @@ impl Plan {
     pub fn encode(&self) -> Vec<u8> {
         let bytes = match self.format() {
             FIRST_FORMAT => postcard::to_allocvec(&(FIRST_FORMAT, self, &self.snapshots)),
+            FORMAT => {
+                postcard::to_allocvec(&(FORMAT, self, &self.snapshots, &self.extras, self.umask))
+            }
             format => postcard::to_allocvec(&(format, self, &self.snapshots, &self.extras)),
         };
         bytes.expect("Every plan has an encoding.")
@@ -185,8 +199,8 @@ impl Plan {
                     if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
                 Ok(Plan { snapshots, ..plan })
             }),
-            [format @ (EXTRAS_FORMAT | FORMAT), bytes @ ..] => {
-                let allows_side_files = *format == FORMAT;
+            [format @ (EXTRAS_FORMAT | SIDE_FILES_FORMAT), bytes @ ..] => {
+                let allows_side_files = *format == SIDE_FILES_FORMAT;
                 postcard::from_bytes::<(Plan, _, _)>(bytes).map(|(plan, snapshots, extras)| Plan {
                     snapshots,
                     extras,
@@ -194,6 +208,10 @@ impl Plan {
                     ..plan
                 })
             }
+            [FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _, _)>(bytes).map(|it| {
+                let (plan, snapshots, extras, umask) = it;
+                Plan { snapshots, extras, allows_side_files: true, umask, ..plan }
+            }),
             _ => return Err("the job comes from a later version: upgrade this worker".into()),
         };
         decoded.map_err(|error| error.to_string())

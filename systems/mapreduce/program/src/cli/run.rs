@@ -18,7 +18,7 @@ use crate::job::options::{DEFAULT_FS, Options};
 use crate::job::{self, Prepared, Workers};
 use crate::net::token::Token;
 use crate::net::wire::Request;
-use crate::plan::{FIRST_FORMAT, FORMAT, Plan};
+use crate::plan::{FIRST_FORMAT, Plan, SIDE_FILES_FORMAT};
 use crate::storage::Storage;
 use crate::task::tracker::TAIL_HEADING;
 
@@ -91,7 +91,7 @@ impl Job {
         let are_current = match &mut target {
             Target::Local(_) => true,
             Target::Cluster(it) => {
-                it.refusal(FORMAT, is_interrupted).map_err(Failure::new)?.is_none()
+                it.refusal(SIDE_FILES_FORMAT, is_interrupted).map_err(Failure::new)?.is_none()
             }
         };
         if !are_current {

@@ -37,7 +37,7 @@ pub struct Prepared {
 pub struct Workers {
     /// Whether they have the same user in GFS as the client.
     pub have_same_user: bool,
-    /// Whether all that run now know the latest format of plans.
+    /// Whether all that run now know the format of plans with side files.
     pub are_current: bool,
 }
 
@@ -51,6 +51,7 @@ pub fn prepare(
     let nonce = u64::from_le_bytes(random());
     let Settings { mut plan, name, policy, division, has_ranges, notices } =
         Settings::new(options, nonce).map_err(io::Error::other)?;
+    let storage = &storage.with_umask(plan.umask);
     if storage.entry(&plan.output)?.is_some() {
         let why = format!("the output {} exists: remove it, or choose another", plan.output);
         return Err(io::Error::other(why));
@@ -101,6 +102,10 @@ mod tests {
     const COPYING_JOB: &str = "-input /in -output /out -inputformat AutoInputFormat -reducer NONE \
         -outputformat SequenceFileOutputFormat";
 
+    /// A job that has the setting that format 4 has added.
+    const PRIVATE_JOB: &str =
+        "-input /in -output /out -mapper cat -D fs.permissions.umask-mode=077";
+
     #[test]
     fn a_plan_has_format_1_unless_a_worker_of_that_format_would_misread_it() {
         let folder = tempfile::tempdir().unwrap();
@@ -136,11 +141,13 @@ mod tests {
         }
         assert_eq!(format("-outputformat SequenceFileOutputFormat"), 3);
         assert_eq!(format("-inputformat SequenceFileInputFormat -reducer NONE"), 3);
+        assert_eq!(format("-mapper cat -D fs.permissions.umask-mode=077"), 4);
     }
 
     #[test]
     fn the_kept_plans_have_their_settings() {
-        for (name, job) in [("plan-2", LATER_JOB), ("plan-3", COPYING_JOB)] {
+        for (name, job) in [("plan-2", LATER_JOB), ("plan-3", COPYING_JOB), ("plan-4", PRIVATE_JOB)]
+        {
             let options = Options::parse(&Vec::from_iter(job.split(' '))).unwrap();
             let plan = Settings::new(&options, 7).unwrap().plan;
             let sample = format!("{}/tests/samples/{name}", env!("CARGO_MANIFEST_DIR"));
@@ -149,6 +156,7 @@ mod tests {
             }
             let kept = Plan::decode(&std::fs::read(sample).unwrap()).unwrap();
             assert_eq!(kept.extras, plan.extras);
+            assert_eq!(kept.umask, plan.umask);
             assert_eq!((kept.mapper, kept.partitioner), (plan.mapper, plan.partitioner));
         }
     }

@@ -7,11 +7,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use super::catalog::{RENAMED, Treatment, treatment};
-
-const UMASK: &str = "fs.permissions.umask-mode";
-
-/// The umask of new files and directories in GFS, which is also Hadoop's default.
-const GFS_UMASK: u16 = 0o022;
+use crate::storage::modes::Umask;
 
 /// The properties under their present names, and which of them were asked for.
 pub struct Properties {
@@ -57,6 +53,14 @@ impl Properties {
         self.text(name).map_or(Ok(usual), parse).map_err(|_| format!("{name} is true or false"))
     }
 
+    pub fn umask(&mut self) -> Result<Option<Umask>, String> {
+        const NAME: &str = "fs.permissions.umask-mode";
+        let parse = |text: String| {
+            text.trim().parse().map_err(|why| format!("{NAME} cannot be {text:?}: {why}"))
+        };
+        self.text(NAME).map(parse).transpose()
+    }
+
     /// Returns bytes that are a tab unless the property is set.
     pub fn separator(&mut self, name: &'static str) -> Vec<u8> {
         let text = self.text(name).unwrap_or("\t".into());
@@ -86,7 +90,6 @@ impl Properties {
 
     /// Returns what the user should know. Fails if a property that matters was never asked for.
     pub fn check(&mut self) -> Result<Vec<String>, String> {
-        self.check_umask()?;
         for (name, value) in self.values.clone() {
             match treatment(&name, &value) {
                 _ if self.used.contains(&name) => {}
@@ -112,18 +115,6 @@ impl Properties {
             former.into_iter().chain([&**name]).map(move |name| (safe(name), value.clone()))
         });
         variables.collect()
-    }
-
-    fn check_umask(&mut self) -> Result<(), String> {
-        let Some(mask) = self.text(UMASK) else { return Ok(()) };
-        if u16::from_str_radix(mask.trim(), 8) != Ok(GFS_UMASK) {
-            return Err(format!(
-                "{UMASK}={mask} is not supported, only {GFS_UMASK:03o}: remove it. Keep files \
-                 private with the mode of their parent directory, or share them with `fs -chmod`"
-            ));
-        }
-        self.notices.insert(format!("{UMASK} applies only in GFS, not to local files"));
-        Ok(())
     }
 }
 

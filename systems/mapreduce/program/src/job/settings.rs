@@ -16,6 +16,7 @@ use crate::formats::input::Framing;
 use crate::pattern::split_at_commas;
 use crate::plan::Plan;
 use crate::storage::Location;
+use crate::storage::modes::Umask;
 
 /// The maximum length of a job's name in characters.
 const MAX_NAME: usize = 200;
@@ -101,6 +102,11 @@ fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, S
         ..Extras::default()
     };
     let mebibytes = given.number("mapreduce.task.io.sort.mb", 1..=MAX_CAPACITY >> 20)?;
+    let mut umask = given.umask()?;
+    if output.is_in_gfs && umask == Some(Umask::USUAL) {
+        // Workers of an earlier release can run this job.
+        umask = None;
+    }
     Ok(Plan {
         staging: output.parent().join(format_args!("_staging-{nonce:016x}")),
         output,
@@ -123,6 +129,7 @@ fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, S
         environment: Vec::new(),
         snapshots: None,
         allows_side_files: false,
+        umask,
         files: Vec::new(),
         marker: Default::default(),
         extras,

@@ -5,15 +5,10 @@ use std::io::{self, ErrorKind};
 use commands::print::print_line;
 use gfs_client::{Method, Request};
 
-use super::files::{self, PERMISSION_BITS};
+use super::files;
 use super::session::{Item, Session, exists, missing, refusal};
 use crate::storage::Deletion;
-
-/// The bits of each permission for owner, group and others.
-const READ: u16 = 0o444;
-const WRITE: u16 = 0o222;
-const EXECUTE: u16 = 0o111;
-const STICKY: u16 = 0o1000;
+use crate::storage::modes::apply_mode;
 
 pub fn mkdir(session: &Session) -> io::Result<()> {
     let create = |path: &String| {
@@ -125,43 +120,4 @@ fn change(session: &Session, mut act: impl FnMut(&Item) -> io::Result<()>) -> io
         false => act(item),
     });
     Ok(())
-}
-
-/// Returns the permission that a mode in the notation of `chmod` gives, if that is valid.
-fn apply_mode(mode: &str, mut permission: u16, is_directory: bool) -> Option<u16> {
-    if mode.starts_with(|letter: char| letter.is_ascii_digit()) {
-        let bits = u16::from_str_radix(mode, 8).ok()?;
-        return (bits <= PERMISSION_BITS).then_some(bits);
-    }
-    for clause in mode.split(',') {
-        let (classes, change) = clause.split_at(clause.find(['+', '-', '='])?);
-        let mut mask = if classes.is_empty() { PERMISSION_BITS } else { 0 };
-        for class in classes.chars() {
-            mask |= match class {
-                'u' => 0o700,
-                'g' => 0o070,
-                'o' => 0o007 | STICKY,
-                'a' => PERMISSION_BITS,
-                _ => return None,
-            };
-        }
-        let mut bits = 0;
-        for letter in change[1..].chars() {
-            bits |= match letter {
-                'r' => READ,
-                'w' => WRITE,
-                'x' => EXECUTE,
-                'X' if is_directory || permission & EXECUTE != 0 => EXECUTE,
-                'X' => 0,
-                't' => STICKY,
-                _ => return None,
-            };
-        }
-        permission = match &change[..1] {
-            "+" => permission | (bits & mask),
-            "-" => permission & !(bits & mask),
-            _ => (permission & !mask) | (bits & mask),
-        };
-    }
-    Some(permission)
 }

@@ -7,10 +7,8 @@ use std::path::Path;
 
 use gfs_client::{Client, FileStatus};
 
+use crate::storage::modes::PERMISSION_BITS;
 use crate::storage::{Location, Storage, if_present};
-
-/// The permissions of owner, group and others, and the sticky bit.
-pub const PERMISSION_BITS: u16 = 0o1777;
 
 /// The attributes of a file or a directory.
 #[derive(Clone)]

@@ -1,12 +1,13 @@
 //! The two file systems: local folders, and GFS.
 
 mod default_fs;
+pub mod modes;
 
 use std::fmt::{self, Display};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, chown};
 use std::path::Path;
 
 use gfs_beside::{GfsAccount, GfsFlags};
@@ -18,12 +19,12 @@ use serde::{Deserialize, Serialize};
 
 pub use default_fs::DefaultFs;
 use default_fs::{Home, split_scheme};
+use modes::{OWNER_ALL, Umask};
 
 /// The kind of an error after which the same operation may succeed, or may have taken effect.
 pub const UNAVAILABLE: ErrorKind = ErrorKind::NetworkDown;
 
 /// Permission bits. The last ones are those of the group and of all other users.
-const OWNER_ALL: u16 = 0o700;
 const OWNER_READ: u16 = 0o400;
 const OTHERS_WRITE: u16 = 0o022;
 
@@ -64,6 +65,8 @@ pub enum Deletion {
 #[derive(Clone, Default)]
 pub struct Storage {
     pub gfs: Option<Client>,
+    /// Without it, local files get the umask of this process.
+    umask: Option<Umask>,
 }
 
 /// A new file. Its errors name it.
@@ -158,7 +161,13 @@ impl Display for Location {
 impl Storage {
     /// Returns the local folders, and the GFS that the flags or else `usual` name.
     pub fn from_flags(flags: &GfsFlags, usual: GfsAccount) -> Result<Storage, String> {
-        Ok(Storage { gfs: flags.client(usual)? })
+        Ok(Storage { gfs: flags.client(usual)?, umask: None })
+    }
+
+    /// Returns the same file systems. Their new files and folders get this umask, if there is one.
+    pub fn with_umask(&self, umask: Option<Umask>) -> Storage {
+        let Some(bits) = umask.map(Umask::bits) else { return self.clone() };
+        Storage { gfs: self.gfs.as_ref().map(|client| client.with_umask(bits)), umask }
     }
 
     /// Calls the function for the file system of a location.
@@ -271,7 +280,11 @@ impl Storage {
         let options = CreateOptions { needs_parent: true, replication, ..CreateOptions::default() };
         let remote =
             |client: &Client, path: &str| Ok(Sink::Gfs(client.create(path, options)?.into()));
-        let sink = self.at(at, |path| File::create_new(path).map(Sink::Local), remote)?;
+        let local = |path: &Path| match self.umask {
+            Some(umask) => umask.create_file(path).map(Sink::Local),
+            None => File::create_new(path).map(Sink::Local),
+        };
+        let sink = self.at(at, local, remote)?;
         Ok(NewFile(at.clone(), sink))
     }
 
@@ -279,10 +292,31 @@ impl Storage {
     pub fn create_folder(&self, at: &Location) -> io::Result<()> {
         let local = |path: &Path| {
             let new = path.ancestors().take_while(|it| !it.exists()).count();
-            fs::create_dir_all(path)?;
+            match self.umask {
+                Some(umask) => umask.create_directories(path)?,
+                None => fs::create_dir_all(path)?,
+            }
             path.ancestors().take(new).try_for_each(sync_name)
         };
         self.at(at, local, Client::mkdirs)
+    }
+
+    /// Gives a new file or folder to the owner of another, who could otherwise not read it under
+    /// the umask. Only a superuser can. Any other creator shares a group or an ACL with that owner.
+    pub fn hand_over(&self, at: &Location, owned: &Location) -> io::Result<()> {
+        if self.umask.is_none() {
+            return Ok(());
+        }
+        let local = |path: &Path| chown(path, Some(fs::metadata(owned.full())?.uid()), None);
+        let remote = |client: &Client, path: &str| {
+            let owner = client.status(owned.full())?.owner;
+            let request = Request::new(Method::PUT, path, "SETOWNER").with("owner", owner);
+            client.call(&request.repeatable()).map(drop)
+        };
+        match self.at(at, local, remote) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
+            result => result,
+        }
     }
 
     /// Creates a folder in GFS that only its owner may enter.

@@ -14,7 +14,7 @@ use super::runs::MapOutput;
 use super::shipped;
 use super::tracker::Tracker;
 use crate::plan::{FileSplit, Plan};
-use crate::storage::Storage;
+use crate::storage::{Location, NewFile, Storage};
 
 /// The name of the folder for side files, in that of an attempt.
 const SIDE_FOLDER: &str = "output";
@@ -44,8 +44,8 @@ impl LocalJob {
     pub fn new(plan: Plan, storage: Storage, scratch: &Path) -> io::Result<LocalJob> {
         let folder = private_folder("job-", scratch)?;
         Ok(LocalJob {
+            storage: storage.with_umask(plan.umask),
             plan,
-            storage,
             outputs: Mutex::default(),
             is_verbose: false,
             folder,
@@ -55,6 +55,13 @@ impl LocalJob {
 
     pub fn folder(&self) -> &Path {
         self.folder.path()
+    }
+
+    /// Creates a file that will be a part of the output.
+    pub fn create_output(&self, at: &Location) -> io::Result<NewFile> {
+        let file = self.storage.create_replicated(at, self.plan.extras.output.replication)?;
+        self.storage.hand_over(at, &self.plan.staging)?;
+        Ok(file)
     }
 
     /// Returns the folder with the shipped files, which the first caller fetches.

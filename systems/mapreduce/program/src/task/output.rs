@@ -146,7 +146,6 @@ impl<'a> Output<'a> {
 
     fn create(&self) -> io::Result<NewFile> {
         let Context { job, plan, id, .. } = self.context;
-        let replication = plan.extras.output.replication;
-        job.storage.create_replicated(&plan.locate(Place::Attempt(*id)), replication)
+        job.create_output(&plan.locate(Place::Attempt(*id)))
     }
 }

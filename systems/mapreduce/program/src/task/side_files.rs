@@ -100,8 +100,7 @@ fn copy(
     let storage = &context.job.storage;
     match storage.entry(source)? {
         Some(Entry::File { length, .. }) => {
-            let mut file =
-                storage.create_replicated(target, context.plan.extras.output.replication)?;
+            let mut file = context.job.create_output(target)?;
             let advance = || context.tracker.advance();
             copy_file(source.name(), &mut storage.open(source, 0..length)?, &mut file, advance)?;
             file.close()
@@ -114,6 +113,7 @@ fn copy(
                 return Err(io::Error::other(why));
             }
             storage.create_folder(target)?;
+            storage.hand_over(target, &context.plan.staging)?;
             for name in names {
                 context.tracker.advance()?;
                 copy(context, &source.join(&name), &target.join(&name), entries)?;
@@ -164,7 +164,7 @@ mod tests {
     use crate::job::options::Options;
     use crate::job::{Workers, prepare};
     use crate::net::token::Token;
-    use crate::plan::{FIRST_FORMAT, FORMAT};
+    use crate::plan::{FIRST_FORMAT, SIDE_FILES_FORMAT};
     use crate::storage::Storage;
 
     #[test]
@@ -174,7 +174,7 @@ mod tests {
         fs::write(&input, "a\n").unwrap();
         let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
         let options = options.unwrap();
-        for (are_current, format) in [(false, FIRST_FORMAT), (true, FORMAT)] {
+        for (are_current, format) in [(false, FIRST_FORMAT), (true, SIDE_FILES_FORMAT)] {
             let workers = Workers { have_same_user: true, are_current };
             let prepared = prepare(&options, &Storage::default(), &Token::ephemeral(), workers);
             let encoded = prepared.unwrap().plan.encode();

@@ -2,6 +2,8 @@
 
 use std::process::{Command, Stdio};
 
+use testkit::Cluster;
+
 use crate::support::{Folder, PROGRAM, start_gfs};
 
 /// Runs a script in a folder with a `HADOOP_HOME` of these flags. Returns all that it prints.
@@ -67,18 +69,43 @@ fn files_behave_alike_in_gfs_and_on_this_machine() {
     }
 }
 
+const UMASKS: &str = r#"
+    umask 022
+    echo 'mkdir ${mapreduce_task_output_dir#file:}/d; cat >${mapreduce_task_output_dir#file:}/d/f' >side
+    for mask in 0022 077 002 u=rwx,g=rx,o=; do
+        set -- -D fs.permissions.umask-mode=$mask
+        hadoop fs "$@" -mkdir -p w/in; echo a | hadoop fs "$@" -put - w/in/a
+        mapred streaming "$@" -files side -input w/in -output w/out -mapper 'sh side' 2>log || cat log
+        echo $(hadoop fs -stat %a w w/in/a w/out w/out/part-00000 w/out/_SUCCESS w/out/d w/out/d/f)
+        hadoop fs -rm -r w >log
+    done"#;
+
 #[test]
-fn the_default_umask_is_accepted() {
-    let folder = Folder::new();
+fn files_and_outputs_get_the_umask() {
     let gfs = start_gfs(&[]);
+    for flags in [String::new(), format!("--gfs {} --gfs-user root", gfs.endpoint(0))] {
+        let expected = "755 644 755 644 644 755 644\n700 600 700 600 600 700 600\n\
+                        775 664 775 664 664 775 664\n750 640 750 640 640 750 640\n";
+        assert_eq!(run(&Folder::new(), &flags, UMASKS), expected, "{flags}");
+    }
+}
+
+#[test]
+fn a_private_output_belongs_to_the_submitter() {
+    let (folder, gfs) = (Folder::new(), start_gfs(&[]));
+    folder.write("token", "the secret of this test");
+    let token = format!("--token-file={}", folder.path("token").display());
+    let address = format!("--gfs={}", gfs.endpoint(0));
+    let workers = Cluster::prepared(PROGRAM, 1, &[&token, &address, "--gfs-user=root"], |_| {});
+    assert_eq!(run(&folder, &format!("{address} --gfs-user=root"), "hadoop fs -chmod 777 /"), "");
     let printed = run(
         &folder,
-        &format!("--gfs {} --gfs-user root", gfs.endpoint(0)),
-        "echo a | hadoop fs -D fs.permissions.umask-mode=0022 -put - in
-         mapred streaming -D fs.permissions.umask-mode=022 -input in -output out -mapper cat
-         hadoop fs -stat %a in out out/part-00000",
+        &format!("--endpoints={} {token} {address} --gfs-user=ann", workers.endpoint(0)),
+        "echo a | hadoop fs -put - /in
+         mapred streaming -D fs.permissions.umask-mode=077 -input /in -output /out -mapper cat
+         hadoop fs -stat '%u %a' /out/part-00000; hadoop fs -cat /out/part-00000",
     );
-    assert!(printed.contains("644\n755\n644\n"), "{printed}");
+    assert!(printed.ends_with("ann 600\na\t\n"), "{printed}");
 }
 
 #[test]

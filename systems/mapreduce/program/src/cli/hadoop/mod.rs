@@ -85,6 +85,7 @@ impl Hadoop {
             let mut call = Call::parse(words).map_err(Failure::new)?;
             call.replication =
                 given.number("dfs.replication", 1..=u8::MAX).map_err(Failure::new)?;
+            let umask = given.umask().map_err(Failure::new)?;
             let named = given.text(DEFAULT_FS);
             for notice in given.check().map_err(Failure::new)? {
                 log::record("WARN", notice);
@@ -92,7 +93,7 @@ impl Hadoop {
             let Installation { default_fs, site } = &self.installation;
             let paths = call.operands.iter().map(String::as_str);
             let choice = site.choose_fs(named.as_deref().or(default_fs.as_deref()), true, paths)?;
-            let storage = site.storage(choice.uses_gfs)?;
+            let storage = site.storage(choice.uses_gfs)?.with_umask(umask);
             let default_fs = choice.settle(&storage);
             Ok((call, storage, default_fs))
         };
