@@ -7,7 +7,7 @@
 //! One in 2,048 pairs of replicas share those bits. They choose the same key if both insert in the
 //! same millisecond or after the same row, and the later write then fails.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bayou::{ReplicaId, WriteId};
@@ -15,7 +15,8 @@ use rusqlite::{Connection, OptionalExtension, Result};
 
 use super::connection::own;
 use super::fragment::{Fragment, Source};
-use super::lexer::{self, Kind, Token};
+use super::key_searches::KeySearches;
+use super::lexer::{Kind, Token};
 use super::operation::{Operation, changes_schema};
 use super::table::{Table, quote};
 use super::value::{Parameters, Value};
@@ -46,7 +47,8 @@ struct Chooser<'a> {
     /// The lowest key that the present time allows.
     first: i64,
     keys: NewKeys,
-    /// The last statement of this alternative that may search each table for its highest key.
+    /// For each table, how many statements of this alternative precede the last possible search for
+    /// its highest key.
     searches: BTreeMap<String, usize>,
 }
 
@@ -67,11 +69,17 @@ pub fn add(
     let Operation { alternatives, parameters } = operation;
     let mut chooser =
         Chooser { connection, parameters, first, keys: NewKeys::new(), searches: BTreeMap::new() };
+    let searches = KeySearches::read(connection)?;
     for alternative in alternatives {
         chooser.searches.clear();
         for (index, sql) in alternative.statements.iter().enumerate() {
-            for table in searched_tables(connection, sql)? {
+            let source = Source::new(sql);
+            for table in searches.of_statement(source.all())? {
                 chooser.searches.insert(table, index);
+            }
+            // A trigger sees the rows of its own statement.
+            for table in searches.of_triggers(source.all())? {
+                chooser.searches.insert(table, index + 1);
             }
         }
         for (index, sql) in alternative.statements.iter_mut().enumerate() {
@@ -116,55 +124,6 @@ pub fn exceptions(
 
 fn is_enabled(connection: &Connection) -> Result<bool> {
     connection.table_exists(None, "bayou_fixed_keys")
-}
-
-/// Returns the tables in which a statement may search for the highest key. Any operand of `max` or
-/// `DESC` may stand for the key, unless it is another column of that table.
-fn searched_tables(connection: &Connection, sql: &str) -> Result<Vec<String>> {
-    let source = Source::new(sql);
-    let all = source.all();
-    let mut operands = Vec::new();
-    for (at, token) in all.tokens().iter().enumerate() {
-        if token.is("DESC") {
-            operands.push(all.before(at).since(&["BY", ","]));
-        } else if token.is("max")
-            && all.has_at(at + 1, &["("])
-            && let [operand] = all.after(at).first_group().split(",")[..]
-        {
-            operands.push(operand);
-        }
-    }
-    let mut tables = Vec::new();
-    if operands.is_empty() {
-        return Ok(tables);
-    }
-    for name in names_through_views(connection, sql)? {
-        let Some(table) = Table::find(connection, &name)? else { continue };
-        let is_other_column = |name: &String| {
-            table.columns.contains(name) && table.rowid_alias.as_ref() != Some(name)
-        };
-        if !operands.iter().all(|it| it.column().is_some_and(|it| is_other_column(&it.text))) {
-            tables.push(name);
-        }
-    }
-    Ok(tables)
-}
-
-/// Returns the names in a statement, and in the views that it uses.
-fn names_through_views(connection: &Connection, sql: &str) -> Result<BTreeSet<String>> {
-    let query = "SELECT sql FROM sqlite_schema WHERE type = 'view' AND lower(name) = ?";
-    let mut names = BTreeSet::new();
-    let mut texts = vec![sql.to_owned()];
-    while let Some(sql) = texts.pop() {
-        for name in lexer::tokens(&sql).iter().filter(|it| it.is_name()).map(Token::name) {
-            if names.insert(name.clone()) {
-                texts.extend(
-                    own(connection, query)?.query_row([name], |row| row.get(0)).optional()?,
-                );
-            }
-        }
-    }
-    Ok(names)
 }
 
 impl Chooser<'_> {

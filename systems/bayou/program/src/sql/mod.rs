@@ -26,6 +26,7 @@ mod joined_keys;
 mod journal;
 mod key_changes;
 mod key_inference;
+mod key_searches;
 mod lexer;
 mod lineage;
 mod links;

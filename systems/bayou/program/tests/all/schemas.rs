@@ -212,6 +212,49 @@ fn only_a_search_for_the_highest_key_turns_fixed_keys_off_and_the_response_says_
 }
 
 #[test]
+fn a_trigger_or_a_view_that_takes_the_highest_key_finds_the_row_of_its_own_write() {
+    const LINKED_NOTES: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text);
+        CREATE TABLE links (n); CREATE TABLE plans (number PRIMARY KEY);
+        CREATE TABLE steps (plan REFERENCES plans ON DELETE CASCADE);
+        CREATE VIEW latest AS SELECT id FROM notes ORDER BY id DESC LIMIT 1;
+        INSERT INTO plans VALUES (1); INSERT INTO steps VALUES (1)";
+    const OWN_LINK: &str = "INSERT INTO links VALUES (last_insert_rowid())";
+    let link = "BEGIN INSERT INTO links SELECT max(id) FROM notes; END";
+    let on_notes = "CREATE TRIGGER first AFTER INSERT ON notes";
+    let on_steps = |event: &str| format!("CREATE TRIGGER second AFTER {event} ON steps {link}");
+    for (schema, rest, is_fixed) in [
+        (format!("{on_notes} {link}"), "", false),
+        (format!("{on_notes} BEGIN INSERT INTO links SELECT id FROM latest; END"), "", false),
+        (format!("{on_notes} BEGIN DELETE FROM steps; END; {}", on_steps("DELETE")), "", false),
+        (on_steps("INSERT"), "INSERT INTO steps VALUES (1)", false),
+        (on_steps("DELETE"), "DELETE FROM plans", false),
+        ("SELECT 1".into(), "INSERT INTO links SELECT id FROM latest", false),
+        // These triggers do not fire, or search no key of a note.
+        (format!("CREATE TRIGGER t AFTER UPDATE ON notes {link}"), OWN_LINK, true),
+        (format!("{on_notes} BEGIN SELECT max(plan) FROM steps; END"), OWN_LINK, true),
+    ] {
+        let it = Workspace::empty();
+        it.ok("p", &["create", "--keys=fixed"]);
+        it.write("p", &[LINKED_NOTES, &schema]);
+        for replica in ["a", "b"] {
+            it.open("p").invite(&it.path(replica)).unwrap();
+        }
+        let insert = format!("INSERT INTO notes (text) VALUES ('own'); {rest}");
+        let fate: serde_json::Value = it.ok("a", &["write", &insert, "--json"]).parse().unwrap();
+        it.write("b", &["INSERT INTO notes VALUES (1 << 52, 'other'); DELETE FROM links"]);
+        it.write("b", &["DELETE FROM steps; INSERT INTO steps VALUES (1); DELETE FROM links"]);
+        it.send("b", "p");
+        it.send("a", "p");
+        assert_eq!(
+            it.rows("p", &["SELECT text FROM notes, links WHERE id = n"]),
+            "own",
+            "{schema}"
+        );
+        assert_eq!(fate["keys"]["notes"].is_array(), is_fixed, "{schema}");
+    }
+}
+
+#[test]
 fn readers_keep_the_tentative_rows_while_the_whole_database_is_redone() {
     let slow = "CREATE TABLE offline (n); INSERT INTO offline WITH RECURSIVE c (i) AS (
         SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 50000) SELECT count(*) FROM c";
