@@ -37,6 +37,11 @@ impl Directory {
         Ok(invited)
     }
 
+    /// Forces a promotion, with a clock that shows these milliseconds since 1970.
+    pub fn promote(&self, time: u64) -> Result<()> {
+        self.0.with(|replica| Ok(replica.promote(time, true)?))
+    }
+
     /// Makes one write of each text.
     pub fn write(&self, writes: &[&str]) -> Result<()> {
         for sql in writes {

@@ -10,6 +10,10 @@ use crate::api;
 use crate::error::Result;
 use crate::sql::environment;
 
+/// The terms among which a primary chooses if its clock is behind the known one. As a time, that is
+/// a minute, and one in so many pairs of rivals choose the same.
+const TERM_SPREAD: u64 = 60_000;
+
 #[derive(Args)]
 pub struct Resign {
     #[command(flatten)]
@@ -47,11 +51,20 @@ impl Promote {
         let folder = self.target.open()?;
         folder.check_is_current()?;
         let mut failures = Failures::of(&folder)?;
-        folder.with(|replica| Ok(replica.promote(environment::now(), self.force)?))?;
+        folder.with(|replica| {
+            let term = next_term(replica.state().known.term(), environment::now());
+            Ok(replica.promote(term, self.force)?)
+        })?;
         let status = api::status(&folder)?;
         self.target.print(&status, &status);
         failures.announce(&folder)
     }
+}
+
+/// Returns the term of a new primary: the time in milliseconds, which also exceeds the terms that it
+/// has missed. After a wrong clock, rivals must still differ, because a term is its primary's name.
+pub fn next_term(known: u64, now: u64) -> u64 {
+    if now > known { now } else { known + 1 + now % TERM_SPREAD }
 }
 
 /// Returns the warning for a restored primary. Release 3 restored every backup as a new database.

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::adopt::{self, KeyChoice};
 use super::flags::{Secrets, Target, path};
-use super::primary::succession_warning;
+use super::primary::{next_term, succession_warning};
 use super::synchronise::{self, Purpose};
 use crate::api;
 use crate::error::{Result, invalid};
@@ -226,7 +226,7 @@ impl Restore {
                     // No other replica can bring it commits, so its term need not wait.
                     replica.take_over()?
                 } else {
-                    replica.succeed(environment::now())?
+                    replica.succeed(next_term(replica.state().known.term(), environment::now()))?
                 }
                 Ok(counts)
             })

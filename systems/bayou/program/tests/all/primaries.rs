@@ -113,6 +113,25 @@ fn a_primary_that_was_taken_for_lost_follows_its_successor() {
 }
 
 #[test]
+fn rivals_that_follow_a_primary_with_a_fast_clock_agree_on_one_of_them() {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.open("p").invite(&it.path("b")).unwrap();
+    it.open("p").invite(&it.path("fast")).unwrap();
+    it.open("fast").promote(1 << 50).unwrap();
+    for rival in ["a", "b"] {
+        it.send("fast", rival);
+        it.ok(rival, &["promote", "--force"]);
+        it.write(rival, &[&add(rival)]);
+    }
+    for (from, to) in [("a", "b"), ("b", "a"), ("a", "b")] {
+        it.send(from, to);
+    }
+    let is_primary = |rival| it.ok(rival, &["status"]).contains("(primary)");
+    assert_ne!(is_primary("a"), is_primary("b"));
+    assert_eq!(it.rows("a", &[NOTES]), it.rows("b", &[NOTES]));
+}
+
+#[test]
 fn a_file_for_the_new_primary_shows_the_old_one_no_copy() {
     let it = Workspace::with_writes(&[SCHEMA]);
     it.open("p").invite(&it.path("b")).unwrap();
