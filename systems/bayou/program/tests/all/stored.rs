@@ -194,6 +194,22 @@ fn a_write_of_format_8_may_use_both_kinds_of_index_and_one_of_format_9_fails() {
 }
 
 #[test]
+fn an_adopted_database_with_its_format_in_its_application_id_keeps_its_user_version() {
+    // Its primary has adopted the first note. The second one is tentative.
+    let it = Workspace::empty();
+    it.copy(source("program/tests/samples/v10-adopted"), "old");
+    it.ok("new", &["restore", &source("program/tests/samples/v9-adopted.transfer")]);
+    for replica in ["old", "new"] {
+        it.write(replica, &["INSERT INTO notes (text) VALUES ('later')"]);
+        assert_eq!(it.rows(replica, &["SELECT text FROM notes"]), "adopted offline later");
+        for file in ["committed.db", "tentative.db"] {
+            let reader = rusqlite::Connection::open(it.path(replica).join(file)).unwrap();
+            assert_eq!(reader.pragma_query_value(None, "user_version", |it| it.get(0)), Ok(42));
+        }
+    }
+}
+
+#[test]
 fn a_changed_write_in_the_log_is_noticed() {
     let it = sample();
     let mut log = fs::read(it.path("old/log.db")).unwrap();
