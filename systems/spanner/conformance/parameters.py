@@ -4,13 +4,16 @@ parameters.py SYNOD_PORT POSTGRES_PORT
 
 A parameter gets its type from its first use, in PostgreSQL's order of analysis. So each form is
 tried with the parameter in each of its places, and with different uses in each pair of places.
+The name of each type is also called as a function, with literals and with a parameter.
 """
 
 import itertools
 import sys
 from collections import Counter
 from pathlib import Path
+from typing import Any
 
+import psycopg
 from responses import connect, respond, summarize
 
 SCHEMA = """
@@ -33,6 +36,15 @@ RELEASED = {
     "UPDATE t SET s = 2, a = k + $1 RETURNING $1": [23],
 }
 MIN_EQUAL = 1561
+TYPES = "SELECT typname FROM pg_type WHERE typnamespace = 11 AND typtype IN ('b', 'r') ORDER BY 1"
+VALUES = [
+    "1", "ab", "t", "101", "1.5", "pg_class", "int4", "{1,2}", "[1,2]", "3 days", "2:30 pm",
+    "23:30-05", "2024-01-01", "2024-01-01 23:30-05", "[2024-01-01,2024-01-02]", "10.1.2.3/8",
+    "192.168.1.0", "08:00:2b:01:02:03", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11",
+]  # fmt: skip
+# PostgreSQL gives this parameter the type `macaddr8`, which Synod lacks.
+OTHER_PARAMETER = "macaddr"
+MIN_EQUAL_CALLS = 339
 
 
 def statements(form):
@@ -59,11 +71,50 @@ def outcome(db, text):
     return types, result, table
 
 
+def call(db: psycopg.Connection[Any], text: str, value: str | None = None) -> Any:
+    """Returns the SQLSTATE of a call, or else the types of its parameters and its result."""
+    if value is None:
+        return respond(db, text, False)[0]
+    result, _ = summarize(db.pgconn.exec_params(text.encode(), [value.encode()]), False)
+    if isinstance(result, str):
+        return result
+    db.pgconn.prepare(b"", text.encode())
+    return db.pgconn.describe_prepared(b"").param_type(0), result
+
+
+def compare_type_calls(own: psycopg.Connection[Any], peer: psycopg.Connection[Any]) -> Counter[str]:
+    """Counts the outcomes. Where PostgreSQL rejects a parameter, the cast of the releases runs."""
+    counts: Counter[str] = Counter()
+    for (name,), value in itertools.product(own.execute(TYPES).fetchall(), VALUES):
+        cast_text = f'SELECT \'{value}\'::"{name}" AS "{name}"'
+        cast, peer_cast = (call(db, cast_text) for db in (own, peer))
+        for argument, parameter in ((f"'{value}'", None), ("$1", value)):
+            text = f'SELECT "{name}"({argument})'
+            found, expected = (call(db, text, parameter) for db in (own, peer))
+            if isinstance(found, str) and isinstance(expected, str):
+                kind = "calls rejected by both"
+            elif found == expected:
+                kind = "equal calls"
+            elif found == "0A000":
+                kind = "refused calls"
+            elif not parameter and (found, expected) == (cast, peer_cast):
+                kind = "calls whose cast differs too"
+            elif parameter and isinstance(expected, str) and found[1] == cast:
+                kind = "calls as released"
+            elif parameter and name == OTHER_PARAMETER and found[1] == expected[1]:
+                kind = "calls as released"
+            else:
+                kind = "different"
+                print(f"{text} with {value}\n  Synod:      {found}\n  PostgreSQL: {expected}")
+            counts[kind] += 1
+    return counts
+
+
 def main(own_port, peer_port):
     servers = connect(own_port), connect(peer_port)
     for db in servers:
         db.execute(SCHEMA)
-    counts = Counter()
+    counts = compare_type_calls(*servers)
     for form in Path(__file__).with_suffix(".txt").read_text().splitlines():
         for text in statements(form):
             found, expected = (outcome(db, text) for db in servers)
@@ -79,7 +130,8 @@ def main(own_port, peer_port):
     for db in servers:
         db.execute("DROP SCHEMA parameters CASCADE")
     print(", ".join(f"{count} {kind}" for kind, count in counts.items()))
-    return counts["different"] > 0 or counts["equal"] < MIN_EQUAL
+    is_short = counts["equal"] < MIN_EQUAL or counts["equal calls"] < MIN_EQUAL_CALLS
+    return counts["different"] > 0 or is_short
 
 
 sys.exit(main(*map(int, sys.argv[1:])))

@@ -133,23 +133,18 @@ impl Binder<'_> {
                     return Ok(field.value);
                 }
             }
-            (_, [only]) if overloads(name).is_empty() && !only.ty.is_record() => {
-                if let Some(ty) = Type::from_name(name) {
+            (_, [only]) if !only.ty.is_record() => {
+                let is_literal =
+                    matches!((&only.expr, only.ty), (Expr::Constant(..), Type::Unknown));
+                if let Some(ty) = Type::from_name(name)
+                    && (is_literal || overloads(name).is_empty())
+                {
                     return self.cast_by_call(only.clone(), ty);
                 }
             }
             _ => {}
         }
         self.apply(name, arguments)
-    }
-
-    /// Binds a call of a type's name, such as `date(x)`.
-    fn cast_by_call(&mut self, mut argument: Typed, ty: Type) -> Result<Typed> {
-        if matches!(ty, Type::Date | Type::Timestamp) && argument.untyped_parameter().is_some() {
-            // For a parameter, PostgreSQL chooses among the functions with this name.
-            argument = self.cast(argument, (Type::TimestampTz, -1))?;
-        }
-        self.cast(argument, (ty, -1))
     }
 
     fn null_if(&mut self, mut left: Typed, right: Typed) -> Result<Typed> {

@@ -34,6 +34,7 @@ mod select;
 mod sequence_calls;
 mod spelling;
 mod system;
+mod type_calls;
 mod types;
 mod user_types;
 mod variables;
@@ -57,6 +58,7 @@ pub use rules::{IndexRule, Rules};
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
 pub use spelling::{Analysis, StoredText, show_expression, spell_view};
+pub use type_calls::TypeCall;
 pub use variables::Variables;
 pub use work::{Work, plan, text_field};
 
@@ -175,6 +177,7 @@ pub struct Binder<'a> {
     /// The parameters that have a type which PostgreSQL would not have given them yet.
     early_parameters: Vec<usize>,
     pub second_uses: Vec<SecondUse>,
+    pub type_calls: Vec<TypeCall>,
     pub subqueries: Vec<Subquery>,
     pub slots: usize,
     pub changes: common_changes::CommonChanges,
@@ -245,6 +248,7 @@ impl<'a> Binder<'a> {
             has_released_order: false,
             early_parameters: Vec::new(),
             second_uses: Vec::new(),
+            type_calls: Vec::new(),
             subqueries: Vec::new(),
             slots: 0,
             changes: Default::default(),

@@ -78,6 +78,7 @@ impl Binder<'_> {
         let outcome = inner.settled_query(query).map(drop);
         self.parameters = inner.parameters;
         self.guesses = inner.guesses;
+        self.type_calls = inner.type_calls;
         // If the table exists, its query need not be valid.
         if is_optional { Ok(()) } else { outcome }
     }

@@ -12,11 +12,12 @@ use super::source::{Source, parse_with_sources};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{
-    Binder, DeclaredParameters, Field, MatrixCalls, SecondUse, Work, plan, text_field,
+    Binder, DeclaredParameters, Field, MatrixCalls, SecondUse, TypeCall, Work, plan, text_field,
 };
 use crate::catalog::{Catalog, Namespace, Relation, Scope};
 use crate::database::lock;
 use crate::plan::Subquery;
+use crate::run::Context;
 use crate::statistics::PlanBasis;
 use crate::store::Budget;
 
@@ -76,6 +77,7 @@ pub struct Compiled {
     pub parameters: Vec<Type>,
     pub declared_parameters: DeclaredParameters,
     pub second_uses: Vec<SecondUse>,
+    pub type_calls: Vec<TypeCall>,
     pub fields: Option<Vec<Field>>,
     pub work: Work,
 }
@@ -252,6 +254,33 @@ impl Session {
         Ok(Described { prepared, compiled, memory: None, origin: None })
     }
 
+    /// Describes a statement again if some of its arguments fit only the types that the releases
+    /// have given to the parameters of calls such as `date($1)`.
+    pub(super) async fn with_fitting_types(
+        &mut self,
+        described: Described,
+        fits: impl Fn(&Context, usize, Type) -> bool,
+    ) -> Result<Described> {
+        let Described { prepared, compiled, .. } = &described;
+        let mut types = prepared.declared.clone();
+        for &TypeCall { index, result } in &compiled.type_calls {
+            if fits(&self.context, index, compiled.parameters[index]) {
+                continue;
+            }
+            self.refresh_names(&[result]).await?;
+            if fits(&self.context, index, result) {
+                types.resize(compiled.parameters.len(), Type::Unknown);
+                types[index] = result;
+            }
+        }
+        if types == prepared.declared {
+            return Ok(described);
+        }
+        let parsed = prepared.statement.clone().map(|it| (it, prepared.source.clone()));
+        let typed = Prepared::with_oids(parsed, types, prepared.declared_oids.clone());
+        Ok(Described { origin: described.origin, ..self.describe(typed, false).await? })
+    }
+
     /// Parses a statement again if the name of a built-in type in it has changed its meaning.
     pub(super) async fn with_current_types(
         &mut self,
@@ -353,6 +382,7 @@ impl Session {
             parameters: binder.parameters.iter().map(settle).collect(),
             declared_parameters: binder.declared_parameters,
             second_uses: binder.second_uses,
+            type_calls: binder.type_calls,
             fields,
             work,
         });

@@ -562,7 +562,7 @@ impl Session {
                 Some("PREPARE".into())
             }
             Control::Execute(name, arguments) => {
-                let described = self.statement(name)?;
+                let described = Box::pin(self.executed_statement(name, arguments)).await?;
                 let values = self.argument_values(arguments, &described.compiled).await?;
                 let mut portal =
                     Portal::new(described.prepared, Arguments::Values(values, described.compiled));

@@ -26,11 +26,12 @@ use control::{Block, Savepoint, aborted};
 use listing::CatalogQuery;
 use output::Output;
 pub use output::PACKET_BYTES;
+use parameters::SentValues;
 use portal::{Arguments, Portal};
 pub use room::check as check_room;
 use spanner_keys::Timestamp;
 use spanner_syntax::ast::{Definition, Statement};
-use spanner_values::{Error, Report, Result, Type, Value, error, fail};
+use spanner_values::{Error, Report, Result, Value, error, fail};
 
 use crate::activity::Registration;
 use crate::catalog::FIRST_OID;
@@ -197,44 +198,27 @@ impl Session {
     ) -> Result<()> {
         self.start_message();
         let result = async {
-            let described = self.statement(statement)?;
+            let mut described = self.statement(statement)?;
             self.show_statement(described.origin.as_ref().map_or("", |it| &it.text));
             self.open(&described.prepared)?;
-            let types = &described.compiled.parameters;
-            self.refresh_names(types).await?;
-            if values.len() != types.len() {
-                let (given, needed) = (values.len(), types.len());
+            let needed = described.compiled.parameters.len();
+            if values.len() != needed {
+                let given = values.len();
                 fail!(PROTOCOL_VIOLATION, "bind message supplies {given} parameters, not {needed}");
             }
             let bytes =
                 || values.iter().map(|it| it.as_ref().map_or(0, Bytes::len) + size_of::<Value>());
             let memory = (!portal.is_empty()).then(|| self.reserve(bytes().sum())).transpose()?;
-            let (formats, environment) =
-                (expand(formats, values.len())?, &self.context.environment);
-            let encoding = self.encoding();
-            for second in &described.compiled.second_uses {
-                let Some(bytes) = &values[second.index] else { continue };
-                if formats[second.index] {
-                    let ty = types[second.index];
-                    let value =
-                        ty.parse_binary(&encoding.decode_value(bytes, ty, true)?, environment)?;
-                    second.check(&ty.output(&value, environment), environment)?;
-                } else {
-                    let bytes = encoding.decode_value(bytes, Type::Text, false)?;
-                    second.check(Type::decode_utf8(&bytes)?, environment)?;
-                }
+            let formats = expand(formats, values.len())?;
+            let sent = SentValues { values, are_binary: formats, encoding: self.encoding() };
+            if !described.compiled.type_calls.is_empty() {
+                let fits = |context: &Context, index, ty| {
+                    sent.decode(index, ty, &context.environment).is_ok()
+                };
+                described = Box::pin(self.with_fitting_types(described, fits)).await?;
             }
-            let decode = |((value, ty), is_binary): ((&Option<Bytes>, &Type), bool)| {
-                let Some(bytes) = value else { return Ok(Value::Null) };
-                let bytes = encoding.decode_value(bytes, *ty, is_binary)?;
-                if is_binary {
-                    ty.parse_binary(&bytes, environment)
-                } else {
-                    ty.parse(Type::decode_utf8(&bytes)?, environment)
-                }
-            };
-            let mut values: Vec<_> =
-                values.iter().zip(types).zip(formats).map(decode).collect::<Result<_>>()?;
+            self.refresh_names(&described.compiled.parameters).await?;
+            let mut values = sent.decode_all(&described.compiled, &self.context.environment)?;
             self.obey_domains(&described.compiled, &mut values).await?;
             let mut new = Portal::new(
                 described.prepared,

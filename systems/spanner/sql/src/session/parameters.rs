@@ -1,13 +1,51 @@
-//! The types of a statement's parameters, and the arguments of EXECUTE.
+//! The types of a statement's parameters, and the arguments of Bind and EXECUTE.
 
+use bytes::Bytes;
 use spanner_syntax::ast;
-use spanner_values::{Error, Expr, Result, Type, Value, fail};
+use spanner_values::{Environment, Error, Expr, Result, Type, Value, fail};
 
 use super::Session;
-use super::compile::Compiled;
-use crate::Task;
+use super::compile::{Compiled, Described};
 use crate::bind::{Binder, DeclaredParameters};
 use crate::catalog::{Column, Declared, FIRST_OID, Object};
+use crate::run::Context;
+use crate::{Encoding, Task};
+
+/// The values of a Bind message.
+pub(super) struct SentValues<'a> {
+    pub values: &'a [Option<Bytes>],
+    pub are_binary: Vec<bool>,
+    pub encoding: Encoding,
+}
+
+impl SentValues<'_> {
+    pub fn decode(&self, index: usize, ty: Type, environment: &Environment) -> Result<Value> {
+        let Some(bytes) = &self.values[index] else { return Ok(Value::Null) };
+        let bytes = self.encoding.decode_value(bytes, ty, self.are_binary[index])?;
+        if self.are_binary[index] {
+            ty.parse_binary(&bytes, environment)
+        } else {
+            ty.parse(Type::decode_utf8(&bytes)?, environment)
+        }
+    }
+
+    /// Returns the values of all parameters. Fails if a second use would lose a part of one.
+    pub fn decode_all(&self, compiled: &Compiled, environment: &Environment) -> Result<Vec<Value>> {
+        for second in &compiled.second_uses {
+            let Some(bytes) = &self.values[second.index] else { continue };
+            if self.are_binary[second.index] {
+                let ty = compiled.parameters[second.index];
+                let value = self.decode(second.index, ty, environment)?;
+                second.check(&ty.output(&value, environment), environment)?;
+            } else {
+                let bytes = self.encoding.decode_value(bytes, Type::Text, false)?;
+                second.check(Type::decode_utf8(&bytes)?, environment)?;
+            }
+        }
+        let types = compiled.parameters.iter().enumerate();
+        types.map(|(index, ty)| self.decode(index, *ty, environment)).collect()
+    }
+}
 
 impl Session {
     /// Returns the types that a client has named by their OIDs.
@@ -57,16 +95,30 @@ impl Session {
         Ok((types, declared))
     }
 
+    /// Returns the statement that EXECUTE runs with these arguments.
+    pub(super) async fn executed_statement(
+        &mut self,
+        name: &str,
+        arguments: &[ast::Expr],
+    ) -> Result<Described> {
+        let described = self.statement(name)?;
+        if arguments.len() != described.compiled.parameters.len() {
+            fail!(SYNTAX, "wrong number of parameters for prepared statement");
+        }
+        let fits = |context: &Context, index: usize, ty| {
+            let mut binder = Binder::new(&context.names, &context.environment);
+            let typed = binder.over_table(&Default::default(), &arguments[index]);
+            typed.and_then(|it| binder.assign(it, &Column::new("parameter", ty, -1))).is_ok()
+        };
+        self.with_fitting_types(described, fits).await
+    }
+
     pub(super) async fn argument_values(
         &mut self,
         arguments: &[ast::Expr],
         compiled: &Compiled,
     ) -> Result<Vec<Value>> {
-        let types = &compiled.parameters;
-        if arguments.len() != types.len() {
-            fail!(SYNTAX, "wrong number of parameters for prepared statement");
-        }
-        self.refresh_names(types).await?;
+        self.refresh_names(&compiled.parameters).await?;
         let (mut exprs, has_open_call) = self.bind_arguments(arguments, compiled)?;
         if has_open_call {
             self.context.transaction.revalidate().await?;

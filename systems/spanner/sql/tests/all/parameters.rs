@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::client::{node, run, wait};
+use crate::client::{Lines, node, run, wait};
 
 #[test]
 fn a_parameter_that_is_used_twice_keeps_its_time_or_is_refused() {
@@ -118,10 +118,47 @@ fn a_parameter_that_is_no_text_loses_no_digit() {
 }
 
 #[test]
-fn the_functions_date_and_timestamp_obey_the_offset_of_a_parameter() {
+fn the_name_of_a_type_casts_a_literal_and_is_a_function_of_a_parameter() {
     let mut session = node(&Arc::default());
-    let time = "'2024-01-02 01:00+05'";
-    run(&mut session, &format!("prepare p as select date($1), \"timestamp\"($2), date({time})"));
-    let row = run(&mut session, &format!("execute p({time}, {time})"));
-    assert_eq!(row, "2024-01-01|2024-01-01 20:00:00|2024-01-02");
+    let late = "2024-01-01 23:30-05";
+    for (name, text, of_literal, of_parameter) in [
+        ("date", late, "2024-01-01", "2024-01-02"),
+        ("timestamp", late, "2024-01-01 23:30:00", "2024-01-02 04:30:00"),
+        ("timetz", late, "23:30:00-05", "04:30:00+00"),
+        ("cidr", "10.1.2.3/8", "ERROR:  22P02", "10.0.0.0/8"),
+        // PostgreSQL rejects these parameters, and the releases take them.
+        ("timetz", "23:30-05", "23:30:00-05", "23:30:00-05"),
+        ("interval", "3 days", "3 days", "3 days"),
+        ("int4", "7", "7", "7"),
+    ] {
+        assert_eq!(run(&mut session, &format!("select \"{name}\"('{text}')")), of_literal);
+        run(&mut session, &format!("deallocate all; prepare p as select \"{name}\"($1)"));
+        assert_eq!(run(&mut session, &format!("execute p('{text}')")), of_parameter);
+    }
+    assert_eq!(run(&mut session, "select int4range('[1,2]'), \"bit\"('101')"), "[1,3)|101");
+}
+
+#[test]
+fn the_name_of_a_type_takes_the_binary_values_that_the_releases_take() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (v text)");
+    let hour = 3_600_000_000_i64.to_be_bytes();
+    let one = 1_i32.to_be_bytes();
+    for (name, value, text) in [
+        ("date", hour.to_vec(), "2000-01-01"),
+        ("date", one.to_vec(), "2000-01-02"),
+        ("timetz", [&hour[..], &3600_i32.to_be_bytes()].concat(), "01:00:00-01"),
+        ("interval", [&hour[..], &one, &one].concat(), "1 mon 1 day 01:00:00"),
+        ("oid", one.to_vec(), "1"),
+        ("xid", one.to_vec(), "1"),
+        ("regclass", 1259_i32.to_be_bytes().to_vec(), "pg_class"),
+    ] {
+        let insert = format!("insert into t values (\"{name}\"($1)::text)");
+        wait(session.parse("", &insert, &[])).unwrap();
+        wait(session.bind("", "", &[1], &[Some(value.into())], &[])).unwrap();
+        wait(session.execute("", 0, true, &mut Lines::default())).unwrap();
+        wait(session.sync()).unwrap();
+        assert_eq!(run(&mut session, "table t"), text);
+        run(&mut session, "delete from t");
+    }
 }
