@@ -2,6 +2,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
+use alloc::vec::Vec;
 
 use files::Files;
 
@@ -94,10 +95,13 @@ impl<F: Files> Venus<F> {
         SyncPlan { unsynced, length: None, unused: BTreeMap::new() }.run(&mut self.files)?;
         let (state, blobs) = (self.state.clone(), self.cache.list());
         let (lacks_xattrs, has_holds) = (state.lacks_xattrs, state.has_holds);
-        let records = [
+        let mut records = Vec::from([
             Record::Checkpoint { state, lacks_xattrs, has_holds, blobs },
             Record::RefsBases(self.state.refs_bases.clone()),
-        ];
+        ]);
+        if !self.state.disputed_refs.is_empty() {
+            records.push(Record::DisputedRefs(self.state.disputed_refs.clone()));
+        }
         self.journal = Journal::create(&mut self.files, &records)?;
         self.note_durable(u64::MAX);
         SyncPlan { unsynced: BTreeSet::new(), length: None, unused }.run(&mut self.files)

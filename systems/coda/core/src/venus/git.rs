@@ -11,16 +11,17 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use files::Files;
 
-use super::state::{Record, RefsBases, State};
+use super::state::{DisputedRef, Record, RefsBases, State};
 use super::{Error, Invalidations, OpenMode, Replacement, Venus};
 use crate::conflict::ConflictKind;
 use crate::namespace::Namespace;
 use crate::object::{Kind, Link, Object, Time};
 use crate::version::Id;
 
-const PACKED_REFS: &[u8] = b"packed-refs";
+pub(super) const PACKED_REFS: &[u8] = b"packed-refs";
 
 /// The name under which the union is written.
 const TEMPORARY: &[u8] = b"packed-refs.merged";
@@ -37,10 +38,20 @@ pub struct RefsConflict {
 }
 
 /// A parsed `packed-refs`.
-struct Refs<'a> {
+pub(super) struct Refs<'a> {
     header: &'a [u8],
     /// The object of each reference, and the line with the peeled object of a tag.
-    all: BTreeMap<Vec<u8>, [&'a [u8]; 2]>,
+    pub all: BTreeMap<Vec<u8>, [&'a [u8]; 2]>,
+}
+
+impl Refs<'_> {
+    pub fn encode(&self) -> Vec<u8> {
+        let mut text = self.header.to_vec();
+        for (name, &[object, peeled]) in &self.all {
+            text.extend([object, b" ", name, b"\n", peeled].concat());
+        }
+        text
+    }
 }
 
 impl<F: Files> Venus<F> {
@@ -50,8 +61,10 @@ impl<F: Files> Venus<F> {
         let find = |object: Object| {
             let flag = object.conflicts.first().filter(|it| Some(it.later) == own)?;
             let ConflictKind::Displaced(link) = &flag.kind else { return None };
-            let is_locked = names.lookup(&Link::new(link.parent, b"packed-refs.lock")).is_some();
-            if link.name != PACKED_REFS || !is_repository(names, link.parent) || is_locked {
+            if link.name != PACKED_REFS
+                || !is_repository(names, link.parent)
+                || is_locked(names, link.parent)
+            {
                 return None;
             }
             let copy = flag.name_in(&object)?.clone();
@@ -85,19 +98,12 @@ impl<F: Files> Venus<F> {
         let is_alone = self.state.unmerged_copies(repository) == 1;
         let base = if is_alone { self.state.refs_bases.texts.get(&repository) } else { None };
         let base = base.and_then(|text| parse(text));
-        let (union, differs) = unite(&later, &earlier, base, suffix).ok_or(Error::Invalid)?;
-        let [link, temporary] =
-            [PACKED_REFS, TEMPORARY].map(|it| Link::new(conflict.copy.parent, it));
+        let disputed = if is_alone { self.state.disputed_refs.get(&repository) } else { None };
+        let merged = unite(&later, &earlier, base, disputed, suffix);
+        let (union, differs) = merged.ok_or(Error::Invalid)?;
+        let mut changed = Invalidations::default();
         if union != later {
-            let access = self.names().get(conflict.files[0]).ok_or(Error::Stale)?.access;
-            if self.names().lookup(&temporary).is_some() {
-                self.remove(&temporary, false, now)?;
-            }
-            let id = self.create(temporary.clone(), Kind::File, access, now)?;
-            self.open(id, OpenMode::Write, now)?;
-            let written = self.write(id, None, &union, now);
-            self.close(id, OpenMode::Write).and(written)?;
-            self.rename(&temporary, &link, Replacement::Replace, now)?;
+            changed = self.replace_packed_refs(repository, conflict.files[0], &union, now)?;
         }
         if differs {
             // A second merge would bring back the references that the user deletes meanwhile.
@@ -105,32 +111,72 @@ impl<F: Files> Venus<F> {
         } else {
             self.remove(&conflict.copy, false, now)?;
         }
-        let objects = conflict.files.into_iter().chain([link.parent]).collect();
-        let links = Vec::from([link, temporary, conflict.copy.clone()]);
-        Ok(Invalidations { objects, links, ..Invalidations::default() })
+        changed.objects.extend([conflict.files[1], repository]);
+        changed.links.push(conflict.copy.clone());
+        Ok(changed)
     }
 
-    /// Keeps the base, if a rename is about to replace a `packed-refs` that all clients share.
-    pub(super) fn note_refs_base(&mut self, link: &Link, now: Time) {
-        if link.name != PACKED_REFS
-            || self.state.refs_bases.texts.contains_key(&link.parent)
-            || !self.state.are_refs_settled(link.parent, self.state.refs_bases.settled)
+    /// Gives a repository a new `packed-refs` in place of `old`, by a rename.
+    pub(super) fn replace_packed_refs(
+        &mut self,
+        repository: Id,
+        old: Id,
+        text: &[u8],
+        now: Time,
+    ) -> Result<Invalidations, Error> {
+        let [link, temporary] = [PACKED_REFS, TEMPORARY].map(|it| Link::new(repository, it));
+        let access = self.names().get(old).ok_or(Error::Stale)?.access;
+        if self.names().lookup(&temporary).is_some() {
+            self.remove(&temporary, false, now)?;
+        }
+        let id = self.create(temporary.clone(), Kind::File, access, now)?;
+        self.open(id, OpenMode::Write, now)?;
+        let written = self.write(id, None, text, now);
+        self.close(id, OpenMode::Write).and(written)?;
+        self.rename(&temporary, &link, Replacement::Replace, now)?;
+        let objects = Vec::from([old, repository]);
+        Ok(Invalidations { objects, links: [link, temporary].into(), ..Invalidations::default() })
+    }
+
+    /// Prepares a rename to this name. If it replaces a `packed-refs` that all clients share, that
+    /// becomes the base.
+    pub(super) fn note_refs_base(&mut self, link: &Link, now: Time) -> Result<(), Error> {
+        if link.name != PACKED_REFS {
+            return Ok(());
+        }
+        // The new version may have a deleted reference because the user has created it again.
+        self.forget_disputed_refs(link.parent)?;
+        if !self.state.refs_bases.texts.contains_key(&link.parent)
+            && self.state.are_refs_settled(link.parent, self.state.refs_bases.settled)
+            && let Ok(text) = self.read_packed_refs(link.parent, now)
         {
-            return;
-        }
-        let mut text = Ok(Vec::new());
-        if let Some(id) = self.names().lookup(link) {
-            // No program sees the file by this read.
-            let seen = self.last_seen.remove_entry(&id);
-            text = self.read_whole(id, now);
-            self.last_seen.extend(seen);
-        }
-        if let Ok(text) = text {
             let mut bases = self.state.refs_bases.clone();
             bases.texts.insert(link.parent, text.into());
             // A full disk only costs the base.
             _ = self.record(Record::RefsBases(bases));
         }
+        Ok(())
+    }
+
+    pub(super) fn forget_disputed_refs(&mut self, repository: Id) -> Result<(), Error> {
+        if !self.state.disputed_refs.contains_key(&repository) {
+            return Ok(());
+        }
+        let mut disputed = self.state.disputed_refs.clone();
+        disputed.remove(&repository);
+        self.record(Record::DisputedRefs(disputed))
+    }
+
+    /// Returns the `packed-refs` of a repository. A missing one is empty.
+    pub(super) fn read_packed_refs(&mut self, repository: Id, now: Time) -> Result<Vec<u8>, Error> {
+        let Some(id) = self.names().lookup(&Link::new(repository, PACKED_REFS)) else {
+            return Ok(Vec::new());
+        };
+        // No program sees the file by this read.
+        let seen = self.last_seen.remove_entry(&id);
+        let text = self.read_whole(id, now);
+        self.last_seen.extend(seen);
+        text
     }
 
     /// Forgets the bases that no conflict can need, after a pull without news.
@@ -177,7 +223,7 @@ impl State {
             && self.unmerged_copies(repository) == 0
     }
 
-    fn unmerged_copies(&self, repository: Id) -> usize {
+    pub(super) fn unmerged_copies(&self, repository: Id) -> usize {
         let kind = ConflictKind::Displaced(Link::new(repository, PACKED_REFS));
         let copies = self.names.in_conflict().filter(|object| {
             object.conflicts.iter().any(|it| it.kind == kind)
@@ -192,6 +238,11 @@ pub(super) fn is_repository(names: &Namespace, folder: Id) -> bool {
     [&b"HEAD"[..], b"objects"].iter().all(|name| names.lookup(&Link::new(folder, name)).is_some())
 }
 
+/// Returns whether git is changing the `packed-refs` of a repository.
+pub(super) fn is_locked(names: &Namespace, repository: Id) -> bool {
+    names.lookup(&Link::new(repository, b"packed-refs.lock")).is_some()
+}
+
 fn is_merged(copy: &Object, link: &Link) -> bool {
     copy.xattrs.get(MERGED) == Some(&link.name)
 }
@@ -201,9 +252,19 @@ fn unite(
     later: &[u8],
     earlier: &[u8],
     base: Option<Refs<'_>>,
+    disputed: Option<&BTreeMap<Bytes, DisputedRef>>,
     suffix: &[u8],
 ) -> Option<(Vec<u8>, bool)> {
     let (mut union, mut earlier) = (parse(later)?, parse(earlier)?);
+    for (name, removed) in disputed.into_iter().flatten() {
+        if let (Some([kept, _]), None) | (None, Some([kept, _])) =
+            (union.all.get(&name[..]), earlier.all.get(&name[..]))
+            && removed.is(kept)
+        {
+            union.all.remove(&name[..]);
+            earlier.all.remove(&name[..]);
+        }
+    }
     let mut differs = base.is_none() && !union.all.keys().eq(earlier.all.keys());
     for (name, [old, _]) in base.into_iter().flat_map(|it| it.all) {
         if let (Some([kept, _]), None) | (None, Some([kept, _])) =
@@ -222,14 +283,13 @@ fn unite(
         union.all.entry(name).or_insert(value);
     }
     // The header promises which tags are peeled. Without it, git looks for itself.
-    let mut text = if union.header == earlier.header { union.header.to_vec() } else { Vec::new() };
-    for (name, [object, peeled]) in union.all {
-        text.extend([object, b" ", &name, b"\n", peeled].concat());
+    if union.header != earlier.header {
+        union.header = b"";
     }
-    Some((text, differs))
+    Some((union.encode(), differs))
 }
 
-fn parse(text: &[u8]) -> Option<Refs<'_>> {
+pub(super) fn parse(text: &[u8]) -> Option<Refs<'_>> {
     let mut lines = text.split_inclusive(|byte| *byte == b'\n').peekable();
     let header = lines.next_if(|line| line.starts_with(b"# pack-refs with:")).unwrap_or_default();
     let mut all = BTreeMap::new();

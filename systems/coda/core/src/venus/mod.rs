@@ -25,6 +25,7 @@ mod hoard;
 mod holds;
 mod journal;
 mod locks;
+mod loose_refs;
 mod names;
 mod open_files;
 mod outdated;

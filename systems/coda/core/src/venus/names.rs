@@ -117,6 +117,9 @@ impl<F: Files> Venus<F> {
     pub fn remove(&mut self, link: &Link, is_folder: bool, now: Time) -> Result<(), Error> {
         let (mut edit, id) = (self.begin_edit(), self.lookup(link)?.ok_or(Error::NotFound)?);
         self.check_removable(id, is_folder)?;
+        if self.is_loose_ref(id) {
+            self.progress.demand_pull();
+        }
         self.unlink(&mut edit, id, link, now)?;
         self.base_removal(&mut edit, id);
         self.end_edit(edit)
@@ -134,7 +137,7 @@ impl<F: Files> Venus<F> {
         now: Time,
     ) -> Result<(), Error> {
         let (mut edit, id) = (self.begin_edit(), self.lookup(from)?.ok_or(Error::NotFound)?);
-        self.note_refs_base(to, now);
+        self.note_refs_base(to, now)?;
         match (self.lookup(to)?, how) {
             (Some(_), Replacement::Refuse) => return Err(Error::Exists),
             (Some(other), _) if other == id => return Ok(()),

@@ -90,6 +90,12 @@ impl Invalidations {
 }
 
 impl Progress {
+    /// Lets a further pull precede the next transaction, if the client may be behind by then.
+    pub fn demand_pull(&mut self) {
+        self.has_pulled = false;
+        self.is_blocked = false;
+    }
+
     pub fn note_durable(&mut self, length: u64) {
         self.unsynced_seal.take_if(|needed| *needed <= length);
     }
@@ -306,6 +312,7 @@ impl<F: Files> Venus<F> {
         let base = self.base_after(&pull);
         let mut volume = self.names().clone();
         volume.update(base.iter().map(|(id, object)| (*id, object.as_ref())));
+        self.note_disputed_refs(&base, &volume, version)?;
         let is_complete = pull.is_complete;
         let pulled = Pulled { objects: &pull.objects, is_complete, base: &base, volume: &volume };
         let rebased = match self.guard_repositories(identity.client, &pulled, &mut pull.guard)? {

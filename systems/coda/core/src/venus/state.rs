@@ -50,6 +50,27 @@ pub struct State {
     pub has_holds: bool,
     #[serde(skip)]
     pub refs_bases: RefsBases,
+    #[serde(skip)]
+    pub disputed_refs: DisputedRefs,
+}
+
+/// The references of git whose files both sides have removed, by repository and name.
+pub type DisputedRefs = BTreeMap<Id, BTreeMap<Bytes, DisputedRef>>;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct DisputedRef {
+    /// The checksum of the removed file.
+    pub checksum: u32,
+    /// The version of the volume that has shown that one side has deleted it. Without that, only a
+    /// merge of both sides' `packed-refs` can tell.
+    pub deleted_in: Option<u64>,
+}
+
+impl DisputedRef {
+    /// Returns whether the removed file has named this object.
+    pub fn is(&self, object: &[u8]) -> bool {
+        crc32c::crc32c_append(crc32c::crc32c(object), b"\n") == self.checksum
+    }
 }
 
 /// The versions of `packed-refs` on which this client's own ones are based.
@@ -127,6 +148,8 @@ pub enum Record {
     Holding(bool),
     /// It also follows each checkpoint.
     RefsBases(RefsBases),
+    /// It follows the bases of a checkpoint, unless it is empty.
+    DisputedRefs(DisputedRefs),
 }
 
 impl State {
@@ -147,9 +170,10 @@ impl State {
             Record::Pulled { version, objects, log } => {
                 self.names.update_with_hoard(&objects, &mut self.hoard);
                 (self.version, self.log) = (version, log);
-                self.refs_bases = self.refs_bases_after_pull();
+                self.set_refs_bases(self.refs_bases_after_pull());
             }
-            Record::RefsBases(bases) => self.refs_bases = bases,
+            Record::RefsBases(bases) => self.set_refs_bases(bases),
+            Record::DisputedRefs(disputed) => self.disputed_refs = disputed,
             Record::Holding(has_holds) => self.has_holds = has_holds,
             Record::Completed => self.lacks_xattrs = false,
             Record::Downloaded(_)
@@ -189,6 +213,15 @@ impl State {
     /// Returns whether an object has a blob now.
     pub fn is_current(&self, blob: Blob, object: Id) -> bool {
         self.names.get(object).is_some_and(|it| it.contents.blob() == Some(blob))
+    }
+
+    /// Replaces the bases. No merge follows in a repository without one.
+    fn set_refs_bases(&mut self, bases: RefsBases) {
+        self.disputed_refs.retain(|repository, refs| {
+            refs.retain(|_, it| it.deleted_in.is_some() || bases.texts.contains_key(repository));
+            !refs.is_empty()
+        });
+        self.refs_bases = bases;
     }
 
     fn edit(&mut self, Edit { objects, counter, seen, .. }: Edit) {

@@ -6,7 +6,7 @@ use coda::venus::{Keep, OpenMode, Settings};
 use coda::version::Id;
 use files::{Image, MemoryFiles};
 
-use crate::support::{Client, id, read, run, two_clients};
+use crate::support::{Client, Servers, id, read, run, two_clients};
 
 fn pack(client: &mut Client, text: &str) {
     run(client, "create t; mv t packed-refs").unwrap();
@@ -79,6 +79,91 @@ fn a_packed_reference_that_either_side_has_deleted_stays_deleted() {
         assert_eq!(read(&mut later, "packed-refs").unwrap(), "4 m\n5 n\n");
         assert_eq!(servers.volume.names().totals().conflicts, 0);
         assert_eq!(later.refs_conflicts(), [], "A second merge would undo later deletions.");
+    }
+}
+
+/// Returns the line of a branch in `packed-refs`. The name of its object repeats a digit.
+fn line(digit: &str, branch: &str) -> String {
+    format!("{} refs/{branch}\n", digit.repeat(40))
+}
+
+/// Returns two clients of a repository with the loose branches `d/x` and `y`.
+fn with_loose_branches() -> (Servers, Client, Client) {
+    let (mut servers, mut earlier, mut later) = two_clients();
+    run(&mut earlier, "create HEAD; mkdir objects; mkdir refs; mkdir refs/d").unwrap();
+    for (digit, path) in [("1", "refs/d/x"), ("2", "refs/y")] {
+        run(&mut earlier, &format!("create {path}")).unwrap();
+        let file = id(&earlier, path);
+        earlier.open(file, OpenMode::Write, 0).unwrap();
+        earlier.write(file, None, format!("{}\n", digit.repeat(40)).as_bytes(), 0).unwrap();
+        earlier.close(file, OpenMode::Write).unwrap();
+    }
+    servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+    (servers, earlier, later)
+}
+
+/// Does what a mount does after a pull, and returns the resulting `packed-refs`.
+fn resolve(servers: &mut Servers, client: &mut Client) -> String {
+    servers.download(client, "packed-refs").unwrap();
+    for conflict in client.refs_conflicts() {
+        servers.download(client, "packed-refs.conflict-1").unwrap();
+        client.merge_refs(&conflict, 0).unwrap();
+    }
+    for repository in client.repositories_with_deleted_refs().into_keys() {
+        client.drop_deleted_refs(repository, 0).unwrap();
+    }
+    servers.sync(client).unwrap();
+    assert!(client.repositories_with_deleted_refs().is_empty());
+    read(client, "packed-refs").unwrap()
+}
+
+#[test]
+fn a_loose_branch_stays_deleted_although_the_other_side_packs_it() {
+    let [x, moved, y] = [line("1", "d/x"), line("3", "d/x"), line("2", "y")];
+    let [both, both_moved] = [x + &y, moved + &y];
+    // Each side removes the file of `d/x`. With `None`, it leaves `packed-refs` and `y` alone.
+    for (first, second, expected) in [
+        (None, Some(&both), &y),
+        (Some(&both), None, &y),
+        (Some(&y), Some(&both), &y),
+        (Some(&both), Some(&y), &y),
+        (Some(&both), Some(&both), &both),
+        (None, Some(&both_moved), &both_moved),
+        (Some(&both_moved), None, &both_moved),
+        (Some(&both_moved), Some(&y), &both_moved),
+    ] {
+        for restarts in [0, 2] {
+            let (mut servers, mut earlier, mut later) = with_loose_branches();
+            for (client, packed) in [(&mut earlier, first), (&mut later, second)] {
+                if let Some(text) = packed {
+                    pack(client, text);
+                    run(client, "rm refs/y").unwrap();
+                }
+                run(client, "rm refs/d/x; rmdir refs/d").unwrap();
+            }
+            servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+            for _ in 0..restarts {
+                later = Venus::recover(later.files().clone(), Settings::new(1000)).unwrap();
+            }
+            assert_eq!(resolve(&mut servers, &mut later), *expected, "{first:?} {second:?}");
+            assert_eq!(servers.volume.names().totals().conflicts, 0);
+        }
+    }
+}
+
+#[test]
+fn a_loose_branch_stays_if_a_side_removes_its_file_long_after_packing_it() {
+    let both = line("1", "d/x") + &line("2", "y");
+    for is_slow_first in [false, true] {
+        let (mut servers, mut slow, mut other) = with_loose_branches();
+        pack(&mut slow, &both);
+        servers.sync(&mut slow).and(servers.sync(&mut other)).unwrap();
+        servers.download(&mut other, "packed-refs").unwrap();
+        pack(&mut other, &(both.clone() + &line("4", "z")));
+        run(&mut slow, "rm refs/d/x").and(run(&mut other, "rm refs/d/x")).unwrap();
+        let [mut earlier, mut later] = if is_slow_first { [slow, other] } else { [other, slow] };
+        servers.sync(&mut earlier).and(servers.sync(&mut later)).unwrap();
+        assert!(resolve(&mut servers, &mut later).starts_with(&both));
     }
 }
 

@@ -164,6 +164,7 @@ pub fn resolve_git(client: &Client) {
     }
     drop(shared);
     merge_refs(client);
+    drop_deleted_refs(client);
 }
 
 fn merge_refs(client: &Client) {
@@ -184,6 +185,23 @@ fn merge_refs(client: &Client) {
             drop(shared);
             client.notify();
             print_or_continue("merged two versions of a git repository's packed-refs");
+        }
+    }
+}
+
+fn drop_deleted_refs(client: &Client) {
+    for (repository, file) in client.with(|venus| venus.repositories_with_deleted_refs()) {
+        if let Some(blob) = client.with(|venus| venus.names().get(file)?.contents.blob()) {
+            _ = client.download_to_open(file, blob);
+        }
+        let mut shared = client.lock();
+        if let Ok(Some(changed)) = shared.venus.drop_deleted_refs(repository, now()) {
+            shared.resolved.insert(file);
+            let version = shared.venus.version();
+            shared.stale.push_back((version, changed));
+            drop(shared);
+            client.notify();
+            print_or_continue("removed deleted branches from a git repository's packed-refs");
         }
     }
 }
