@@ -140,6 +140,10 @@ impl Namespace {
         }
         let top = self.inode(deletion.top);
         self.check_room_to_move(&to, &top)?;
+        // The order matters: an orphan without a deletion would become garbage.
+        if self.is_orphaned(&top) {
+            self.release_orphan(top.id);
+        }
         self.forget(id, &deletion);
         let parent = self.make_ancestors(&to, None, now);
         self.attach(parent.id, to.name(), top, now);
@@ -254,7 +258,13 @@ impl Namespace {
 
     fn expire(&mut self, id: u64, deletion: &Deletion) {
         self.forget(id, deletion);
-        self.put(&Table::Garbage.key(deletion.top, ""), &());
+        if !self.is_orphaned(&self.inode(deletion.top)) {
+            self.put(&Table::Garbage.key(deletion.top, ""), &());
+        }
+    }
+
+    pub(crate) fn has_deletion(&self, id: u64) -> bool {
+        self.deletion(&Caller::superuser(), id).is_some()
     }
 
     fn forget(&mut self, id: u64, deletion: &Deletion) {

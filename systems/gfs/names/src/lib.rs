@@ -27,6 +27,7 @@ pub mod inodes;
 pub mod limits;
 mod links;
 mod machine;
+mod orphans;
 pub mod path;
 mod permission;
 mod reads;

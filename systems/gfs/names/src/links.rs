@@ -183,7 +183,7 @@ impl Namespace {
     }
 
     /// Returns whether a path through the directory `top` leads to an inode, if only through a
-    /// snapshot.
+    /// snapshot. For an orphan, its last path counts.
     pub(crate) fn is_within(&self, inode: &Inode, top: FileId) -> bool {
         if let Some((moment, original)) = self.moment_of(inode.id) {
             return self.is_frozen_within(moment, original, top);
@@ -192,11 +192,12 @@ impl Namespace {
             let mut above = core::iter::successors(self.above(from), |it| self.above(it));
             from.id == top || above.any(|it| it.id == top)
         };
+        let has_reached = || self.orphan(inode).is_some_and(|it| it.ancestors.contains(&top));
         if !inode.unix.is_shared {
-            return reaches(inode);
+            return reaches(inode) || has_reached();
         }
         let mut links = self.scan(Table::LinksOfFile.key(inode.id, ""), &[]);
-        links.any(|row| reaches(&self.inode(decode(row.value))))
+        links.any(|row| reaches(&self.inode(decode(row.value)))) || has_reached()
     }
 
     /// Returns the parent of an inode, or for the top of a snapshot the directory that has it.

@@ -24,8 +24,9 @@ const BLOCK_SIZE: usize = 4096;
 /// The names and attributes of all files. A clone takes constant time.
 ///
 /// Invariants: an inode has a parent that lists and counts it, or it is the root, the top of a
-/// snapshot, a deletion, or garbage. For a shared file that holds of each of its links. No inode is
-/// more than `MAX_DEPTH` levels below its top, or twice that in a staging folder of the superuser.
+/// snapshot, a deletion, an orphan, or garbage. For a shared file that holds of each of its links.
+/// No inode is more than `MAX_DEPTH` levels below its top, or twice that in a staging folder of the
+/// superuser.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Namespace {
     pub(crate) totals: Totals,
@@ -111,6 +112,8 @@ pub(crate) enum Table {
     ResultCount = 15,
     /// The clients of NFS with their opens and locks. `inodes/sharing/rows.rs` has its keys.
     Sharing = 32,
+    /// From a removed file that is still open to its record, and from 0 once such files are kept.
+    Orphans = 76,
 }
 
 /// An inode that a walk has reached.

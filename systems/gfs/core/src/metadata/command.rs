@@ -78,6 +78,9 @@ pub enum Command {
     /// Acts as `Prepare` for an NFS write, unless the log has its result. A late one would lengthen
     /// a file that was truncated since.
     PrepareOnce { file: FileId, offset: u64, request: inodes::RequestId },
+    /// Notes that all members with a seat keep a removed file while a client of NFS has it open.
+    /// It includes all upgrades.
+    UpgradeTo11,
 }
 
 /// The committed bytes of a write in one chunk.
@@ -216,7 +219,8 @@ impl Display for Command {
             | Command::UpgradeTo6
             | Command::UpgradeTo7
             | Command::UpgradeTo9
-            | Command::UpgradeTo10 => f.write_str("upgrade"),
+            | Command::UpgradeTo10
+            | Command::UpgradeTo11 => f.write_str("upgrade"),
             Command::BeginRemoval(server) => write!(f, "begin the removal of {server}"),
             Command::AbandonRemoval(server) => write!(f, "abandon the removal of {server}"),
             Command::Purge(ids) => write!(f, "purge {} deletions", ids.len()),

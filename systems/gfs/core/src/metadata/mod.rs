@@ -34,7 +34,7 @@ pub(crate) use table::{Chunk, Table};
 
 /// The version of the commands in the log and of the parts in checkpoints. A cluster has it once
 /// all members with a seat read it.
-pub const FORMAT: u64 = 10;
+pub const FORMAT: u64 = 11;
 
 /// The version to which a cluster without workers upgrades.
 pub const FORMAT_WITHOUT_WORKERS: u64 = FORMAT;
@@ -130,6 +130,12 @@ impl Metadata {
         self.upgrade(Table::begin_format_10)
     }
 
+    fn begin_format_11(&mut self) -> Applied {
+        self.begin_format_10();
+        self.names.begin_orphans();
+        self.upgrade(Table::begin_format_11)
+    }
+
     /// Changes the workers. The first one gets its number only when all members can read that.
     fn change_workers(&mut self, change: WorkerChange) -> Applied {
         if change == WorkerChange::Allocate {
@@ -209,6 +215,7 @@ impl Machine for Metadata {
             Command::UpgradeTo7 => Ok(self.upgrade(Table::begin_format_7)),
             Command::UpgradeTo9 => Ok(self.begin_format_9()),
             Command::UpgradeTo10 => Ok(self.begin_format_10()),
+            Command::UpgradeTo11 => Ok(self.begin_format_11()),
             Command::Workers(change) => Ok(self.change_workers(change)),
             Command::BeginRemoval(server) => {
                 Ok(Applied::RemovalBegun(self.table.begin_removal(server)))

@@ -13,6 +13,7 @@
 //! | `q`, once the cluster has format 6 | |
 //! | `r`, a shared chunk whose lease allows overwriting | |
 //! | `s`, a file | its [`Stream`] |
+//! | `t`, once the cluster has format 11 | |
 //! | `u`, once the cluster uses watermarks | |
 //! | `v`, once the cluster has format 7 | |
 //! | `w`, a chunk | its [`Watermark`] |

@@ -160,6 +160,10 @@ impl Namespace {
         if file.is_directory() {
             return Err(Error::IsDirectory);
         }
+        // As in Linux, a file cannot return through its handle.
+        if self.orphan(&file).is_some() {
+            return Err(Error::NotFound);
+        }
         if !self.has_room_for_link(&file) {
             return Err(Error::TooManyLinks);
         }
@@ -212,7 +216,12 @@ impl Namespace {
         contents: &mut impl Contents,
     ) {
         let Some(inode) = at.last() else { return };
-        if keeps && contents.length(inode.id) > 0 && self.name_count(inode) == 1 {
+        let is_last_name = self.name_count(inode) == 1;
+        let keeps = keeps && contents.length(inode.id) > 0;
+        if is_last_name && self.keeps_orphans() && self.is_open(inode.id) {
+            return self.make_orphan(at, inode, keeps, clock);
+        }
+        if is_last_name && keeps {
             return self.keep(at, inode, clock);
         }
         self.unlink(at, inode, clock.now);

@@ -137,6 +137,10 @@ impl Namespace {
         let nanos =
             |millis: u64, rest: u32| millis.saturating_mul(NANOS).saturating_add(rest.into());
         let (kind, links, length) = match &inode.kind {
+            Kind::File(_) if inode.parent == NO_PARENT && !inode.unix.is_shared => {
+                // Only an orphan is reached without a parent.
+                (Type::File, 0, contents.length(inode.id))
+            }
             Kind::File(_) => (Type::File, counts.get(self, &inode), contents.length(inode.id)),
             Kind::Directory(_) => (Type::Directory, 2 + inode.unix.subdirectories, 0),
             Kind::Special(special) => (Type::Special(special.clone()), counts.get(self, &inode), 0),

@@ -7,4 +7,5 @@ mod example;
 mod history;
 mod inodes;
 mod limits;
+mod orphans;
 mod properties;

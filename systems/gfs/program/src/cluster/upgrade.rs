@@ -23,7 +23,7 @@ impl FileSystem {
         self.0.node.ready().await;
         while !self.format().await.is_ok_and(|format| format >= FORMAT) {
             if all_members_answer(&self.0.node, &self.0.config, FORMAT_QUESTION, is_new).await {
-                _ = self.command(Command::UpgradeTo10).await; // The next round checks it.
+                _ = self.command(Command::UpgradeTo11).await; // The next round checks it.
             }
             sleep(INTERVAL).await;
         }

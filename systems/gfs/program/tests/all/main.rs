@@ -2,6 +2,7 @@
 
 mod commands;
 mod durability;
+mod orphans;
 mod roles;
 mod stories;
 mod webhdfs;

@@ -43,7 +43,9 @@ impl Loopback {
     pub fn new(settings: Settings) -> Loopback {
         let (gateway, client) =
             (Gateway::new(settings.into(), 0, None), ([127, 0, 0, 1], 700).into());
-        let (volume, requests, answers) = Default::default();
+        let mut volume = Volume::default();
+        volume.names.begin_orphans();
+        let (requests, answers) = Default::default();
         Loopback { gateway, volume, client, user: Some(User::default()), xid: 0, requests, answers }
     }
 

@@ -230,3 +230,18 @@ fn a_lock_that_waits_returns_to_its_client_in_time_for_a_signal() {
     assert_eq!(waiter.set(&mut it, Some(LockKind::ExclusiveWait), WHOLE), Status::LockDenied);
     assert_eq!(it.volume.time, 200);
 }
+
+#[test]
+fn a_file_that_another_client_removes_stays_usable_until_it_is_closed() {
+    let (mut it, file) = with_file();
+    let mut process = Process::new(&mut it, &file, "a", 1);
+    let other = it.create_session("b", 1).unwrap();
+    run::<Transition>(&mut it, other, &[Putrootfh, Remove("f".into())]).unwrap();
+    assert_eq!(process.set(&mut it, Some(LockKind::Exclusive), WHOLE), Status::Ok);
+    let write = process.write(&mut it, process.open, "kept");
+    assert_eq!(it.compound(&write).status, Status::Ok);
+    assert_eq!(read(&mut it, span(&file, 0, 9)).unwrap(), "kept");
+    let close = Close(CloseArguments { unused: 0, state: process.open });
+    run::<StateId>(&mut it, process.session, &[process.file.clone(), close]).unwrap();
+    assert_eq!(read(&mut it, span(&file, 0, 9)), Err(nfs::wire::Status::Stale));
+}

@@ -203,11 +203,11 @@ fn an_open_obeys_the_mode_and_the_reservations_of_others() {
 }
 
 #[test]
-fn the_opens_of_removed_files_do_not_pile_up() {
+fn the_opens_of_files_that_webhdfs_has_deleted_do_not_pile_up() {
     let (mut it, session) = exporting("/ *(rw,no_root_squash,no_trash)");
     for _ in 0..50 {
         run::<Opened>(&mut it, session, &[Putrootfh, open("a", [3, 0], unchecked(0o600))]).unwrap();
-        run::<Transition>(&mut it, session, &[Putrootfh, Remove("f".into())]).unwrap();
+        assert!(!it.volume.apply(Command::purge("/f")).is_refusal());
     }
     let state = |number| StateId { version: 0, client: session.client, number };
     let test = TestStateid(StateIds { all: (1..=50).map(state).collect() });

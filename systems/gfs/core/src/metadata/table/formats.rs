@@ -8,6 +8,7 @@ const FORMAT_6: u8 = b'q';
 const FORMAT_7: u8 = b'v';
 const FORMAT_9: u8 = b'y';
 const FORMAT_10: u8 = b'z';
+const FORMAT_11: u8 = b't';
 
 impl Table {
     pub(in crate::metadata) fn upgrade(&mut self) {
@@ -68,9 +69,16 @@ impl Table {
         self.set(FORMAT_10, 0, 0, Some(()));
     }
 
+    pub(in crate::metadata) fn begin_format_11(&mut self) {
+        assert!(self.has_format_10(), "Each format includes the earlier ones.");
+        self.set(FORMAT_11, 0, 0, Some(()));
+    }
+
     /// Returns the format that the table has, or 0 if it is below 5.
     pub(in crate::metadata) fn format(&self) -> u64 {
-        if self.has_format_10() {
+        if self.get::<()>(FORMAT_11, 0).is_some() {
+            11
+        } else if self.has_format_10() {
             10
         } else if self.has_format_9() {
             9

@@ -125,6 +125,11 @@ impl Namespace {
         self.numbered_state(client, number)
     }
 
+    /// Returns whether a client has a file open.
+    pub(in crate::inodes) fn is_open(&self, file: FileId) -> bool {
+        self.scan(Row::Open.key(&[file], &[]), &[]).next().is_some()
+    }
+
     pub(super) fn locks_of(&self, state: &State) -> Vec<Lock> {
         let numbers = [state.file, state.id.client, state.id.number.into()];
         self.values(Row::Lock, &numbers).map(|held: Held<Lock>| held.value).collect()
@@ -187,6 +192,9 @@ impl Namespace {
         }
         if let Kind::Open(share) = state.kind {
             self.remove(&state.open_key(share.deny != 0));
+            if !self.is_open(state.file) {
+                self.release_orphan(state.file);
+            }
         }
         self.remove(&state.owner_key());
         let was_saved = self.remove(&state.key());

@@ -1,0 +1,153 @@
+//! Files that are removed while a client of NFS has them open.
+
+use gfs_names::inodes::sharing::{Answer, Host, Limits, MAY_READ, Open, Request, Share, StateId};
+use gfs_names::inodes::{self, Change, Error, Outcome, RequestId, Scope};
+use gfs_names::limits::RETENTION;
+use gfs_names::{Change as ByPath, FileId};
+
+use crate::example::{DELETE, Example, LAYOUT, ROOT, VOLUME, caller, mkdirs};
+use crate::properties::copy_in_parts;
+
+/// The file `/d/f`, which two owners of one client have open.
+struct Site {
+    example: Example,
+    file: FileId,
+    opens: Vec<StateId>,
+    requests: u32,
+}
+
+impl Site {
+    fn new(has_orphans: bool) -> Site {
+        let mut example = Example::new();
+        example.ok(ROOT, "/", ByPath::Upgrade);
+        if has_orphans {
+            example.names.begin_orphans();
+        }
+        example.ok(ROOT, "/other", mkdirs());
+        let file = example.put(ROOT, "/d/f", "old");
+        let mut site = Site { example, file, opens: Vec::new(), requests: 0 };
+        let host = Host { address: 1, name: "host".into() };
+        let identify = Request::Identify { host, boot: 1, lease: 90_000, is_update: false };
+        let Answer::Client { next, .. } = site.share(identify) else { panic!("no client") };
+        let limits = Limits { slots: 1, operations: 9, request_bytes: 999, response_bytes: 999 };
+        site.share(Request::CreateSession(next, limits));
+        for owner in ["first", "second"] {
+            let share = Share { access: MAY_READ, deny: 0 };
+            let open = Open {
+                client: next.client,
+                owner: owner.into(),
+                share,
+                name: None,
+                creation: None,
+            };
+            let opened = site.share(Request::Open(open.into()));
+            let Answer::Opened { state, .. } = opened else { panic!("{opened:?}") };
+            site.opens.push(state);
+        }
+        site
+    }
+
+    fn change(&mut self, file: FileId, change: Change) -> Result<Outcome, Error> {
+        self.requests += 1;
+        let id = RequestId { number: self.requests, ..RequestId::default() };
+        let Example { names, texts, time } = &mut self.example;
+        let command =
+            inodes::Command { scope: scope("/"), file, id, now: *time, layout: LAYOUT, change };
+        names.change_inode(&command, *time, texts).result
+    }
+
+    fn share(&mut self, request: Request) -> Answer {
+        match self.change(self.file, Change::Share(request)) {
+            Ok(Outcome::Shared(answer)) => answer,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn remove(&mut self, name: &str, keeps: bool) {
+        let directory = self.example.status("/d").unwrap().file;
+        let change = Change::Remove { name: name.into(), is_directory: false, keeps };
+        self.change(directory, change).unwrap();
+    }
+
+    fn close(&mut self) {
+        let state = self.opens.pop().unwrap();
+        self.share(Request::Close(state));
+    }
+
+    /// Returns the number of the file's names, if an export leads to it.
+    fn links(&self, export: &str) -> Option<u32> {
+        let query =
+            inodes::Query { scope: scope(export), file: self.file, read: inodes::Read::MayRead };
+        Some(self.example.names.read_inode(&query, &self.example.texts).own.after?.links)
+    }
+
+    /// Returns whether the bytes outlive a sweep.
+    fn has_bytes(&mut self) -> bool {
+        self.example.sweep();
+        self.example.texts.0.contains_key(&self.file)
+    }
+}
+
+fn scope(top: &str) -> Scope {
+    Scope { caller: caller(ROOT), top: top.into(), volume: VOLUME }
+}
+
+#[test]
+fn an_open_file_outlives_its_names_and_the_trash_until_its_last_close() {
+    for (keeps, is_shared) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut site = Site::new(true);
+        if is_shared {
+            site.example.ok(ROOT, "/d/f", ByPath::LinkTo("/d/g".into()));
+        }
+        site.remove("f", keeps);
+        if is_shared {
+            site.remove("g", keeps);
+        }
+        assert_eq!(["/", "/d", "/other"].map(|it| site.links(it)), [Some(0), Some(0), None]);
+        let directory = site.example.status("/d").unwrap().file;
+        let link = Change::Link { directory, name: "back".into() };
+        assert_eq!(site.change(site.file, link), Err(Error::NotFound));
+        site.example.ok(ROOT, "/d", DELETE);
+        site.example.time += RETENTION;
+        site.close();
+        assert!(site.has_bytes());
+        site.example.names = copy_in_parts(&site.example.names).0;
+        assert_eq!(
+            (site.links("/"), site.example.names.layout(site.file)),
+            (Some(0), Some(LAYOUT))
+        );
+        site.close();
+        assert_eq!((site.links("/"), site.has_bytes()), (None, false));
+        assert_eq!(site.example.names.counts(), (0, 2));
+    }
+}
+
+#[test]
+fn the_trash_gives_an_orphan_back_before_and_after_its_last_close() {
+    for closes in [0, 2] {
+        let mut site = Site::new(true);
+        site.remove("f", true);
+        (0..closes).for_each(|_| site.close());
+        assert!(site.has_bytes());
+        site.example.ok(ROOT, "/d/f", ByPath::Undelete { id: None, destination: None });
+        (closes..2).for_each(|_| site.close());
+        site.example.time += RETENTION;
+        assert_eq!((site.links("/d"), site.has_bytes()), (Some(1), true));
+    }
+}
+
+#[test]
+fn the_orphans_of_a_revoked_client_are_freed() {
+    let mut site = Site::new(true);
+    site.remove("f", false);
+    assert!(site.has_bytes());
+    site.share(Request::Revoke(site.opens[0].client));
+    assert!(!site.has_bytes());
+}
+
+#[test]
+fn the_log_of_an_earlier_format_frees_an_open_file_at_once() {
+    let mut site = Site::new(false);
+    site.remove("f", false);
+    assert_eq!((site.links("/"), site.has_bytes()), (None, false));
+}
