@@ -16,7 +16,8 @@ use crate::machine::is_remote;
 use crate::{backup, config, migrate};
 
 pub const STANDALONE: &str = "it is a standalone server, which other machines cannot join. Add \
-    the lines of all servers to its zoo.cfg, or start it with --peer-token-file or --open-peer-port";
+    the lines of all servers to its zoo.cfg, or start it with --peer-token-file or \
+    --open-peer-port";
 
 const REFUSAL: &str = "on its machine, only the node's own user and root may do this. \
     Run the command as one of them, or start the node with --open-peer-port";

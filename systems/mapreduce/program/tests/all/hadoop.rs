@@ -71,11 +71,12 @@ fn files_behave_alike_in_gfs_and_on_this_machine() {
 
 const UMASKS: &str = r#"
     umask 022
-    echo 'mkdir ${mapreduce_task_output_dir#file:}/d; cat >${mapreduce_task_output_dir#file:}/d/f' >side
+    echo 'cd ${mapreduce_task_output_dir#file:} && mkdir d && cat >d/f' >side
     for mask in 0022 077 002 u=rwx,g=rx,o=; do
         set -- -D fs.permissions.umask-mode=$mask
         hadoop fs "$@" -mkdir -p w/in; echo a | hadoop fs "$@" -put - w/in/a
-        mapred streaming "$@" -files side -input w/in -output w/out -mapper 'sh side' 2>log || cat log
+        mapred streaming "$@" -files side -input w/in -output w/out -mapper 'sh side' 2>log ||
+            cat log
         echo $(hadoop fs -stat %a w w/in/a w/out w/out/part-00000 w/out/_SUCCESS w/out/d w/out/d/f)
         hadoop fs -rm -r w >log
     done"#;

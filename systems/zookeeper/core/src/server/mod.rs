@@ -78,7 +78,7 @@ pub struct Settings {
     /// Whether this node, while it is the only member, lists nobody in `/zookeeper/config` and
     /// ignores the messages of other nodes.
     pub is_standalone: bool,
-    /// Whether a standalone node lists itself after all. A client's `reconfig` begins with its line.
+    /// Whether a standalone node lists itself after all, because `reconfig` needs its line.
     pub has_reconfig: bool,
     /// Whether `/zookeeper/config` omits the client addresses while this node leads.
     pub hides_client_addresses: bool,
