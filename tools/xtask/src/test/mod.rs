@@ -29,7 +29,7 @@ use crate::workspace::{changed_files, read, root};
 const EXAMPLES: &str = "\
 The quick tier covers every protocol and system: unit tests, stories, known seeds, kept data, and a
 real cluster that loses a node. It is built mostly without optimisation, installs nothing, and needs
-no root. The other tests install openssl, fuse3 and python3 with apt-get if they are missing.
+no root. The other tests use apt-get if openssl, iproute2, fuse3 or python3 is missing.
 
 A change affects its crate, the crates that use it, and the systems whose tests start its program.
 A change to a page affects the crates that name the page. Only the chosen crates are built, and the

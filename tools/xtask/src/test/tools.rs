@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::install;
 
 /// Each program, with its Debian package.
-const TOOLS: &[(&str, &str)] = &[("openssl", "openssl")];
+const TOOLS: &[(&str, &str)] = &[("openssl", "openssl"), ("ip", "iproute2")];
 
 /// The further programs that tests of mounts need.
 const MOUNT_TOOLS: &[(&str, &str)] = &[("fusermount3", "fuse3"), ("python3", "python3")];
