@@ -440,6 +440,14 @@ STORIES = [
         a COMMIT
         b COMMIT"""),
     (ALL, """a BEGIN
+        b BEGIN
+        a SELECT k FROM t WHERE k > -9 ORDER BY k LIMIT 1 FOR UPDATE SKIP LOCKED
+        b SELECT k FROM t WHERE k > -9 ORDER BY k LIMIT 1 FOR UPDATE SKIP LOCKED
+        a INSERT INTO t VALUES (-1, 7, 4)
+        b INSERT INTO t VALUES (-2, 7, 5)
+        a COMMIT
+        b COMMIT"""),
+    (ALL, """a BEGIN
         a SELECT k FROM t WHERE k = 2 FOR UPDATE
         b BEGIN
         b SELECT k FROM t FOR UPDATE SKIP LOCKED

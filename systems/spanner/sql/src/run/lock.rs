@@ -13,7 +13,7 @@ use spanner_values::{Error, Result, Row, Value, fail};
 use super::{Context, Operator};
 use crate::Task;
 use crate::catalog::Relation;
-use crate::plan::{Conditions, LockedTable, Locking, RowLock};
+use crate::plan::{Conditions, LockedTable, Locking, Plan, RowLock};
 use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
@@ -39,11 +39,12 @@ impl Operator {
         }
         self.inputs[0].keeps_all = !tables.is_empty() || context.frame.suspension.is_some();
         let mut rows = self.pull(context, want).await?;
+        let mut skips = false;
         for table in tables.iter().filter(|it| it.lock.wait == LockWait::SkipLocked) {
+            let is_streamed = is_streamed(&self.inputs[0].plan);
+            context.transaction.note_skipping_scan(table.table.oid, is_streamed);
             context.transaction.note_candidates(&row_keys(table, &rows));
-            if self.is_done {
-                Box::pin(context.transaction.end_candidates()).await?;
-            }
+            skips = true;
         }
         if let (Some(view), Some(_)) = (context.frame.view, &context.frame.suspension) {
             // As in PostgreSQL, a cursor skips the rows that its transaction has changed since.
@@ -66,6 +67,9 @@ impl Operator {
             && !context.frame.is_row_by_row
         {
             self.skip_locked_rows(table, context).await?;
+        }
+        if skips && (self.is_done || !rows.is_empty()) {
+            context.transaction.end_candidates(self.is_done).await?;
         }
         context.note_locked_rows(locking, &rows).await?;
         self.output.extend(rows);
@@ -317,6 +321,17 @@ impl Context {
                 }
             }
         })
+    }
+}
+
+/// Returns whether a plan passes on the rows of one index in the order in which it reads them.
+fn is_streamed(plan: &Plan) -> bool {
+    match plan {
+        Plan::Scan(scan) => scan.path.arms.is_empty() && scan.partitions.is_none(),
+        Plan::Widen(input, ..) | Plan::Filter(input, _) | Plan::Project(input, _) => {
+            is_streamed(input)
+        }
+        _ => false,
     }
 }
 

@@ -85,6 +85,9 @@ impl Transaction {
         {
             self.skipping.add(&reads, &pages, time, self.database.sizes.logged_bytes);
         }
+        if is_locking {
+            self.skipping.note_locked_reads(&reads);
+        }
         if is_locking && self.listing.is_some() {
             Box::pin(self.check_pages(PageComparison::new(reads, &pages))).await?;
         }

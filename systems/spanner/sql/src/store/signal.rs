@@ -30,6 +30,8 @@ pub struct Signal {
     pub(super) is_upgraded: AtomicBool,
     /// Whether it has learned that they know the feed.
     pub(super) has_feed: AtomicBool,
+    /// Whether the last check of its SKIP LOCKED has failed.
+    pub(super) has_missed_row: AtomicBool,
     /// Whether it has learned that they know the downgrade of locks.
     pub(super) has_downgrade: AtomicBool,
 }

@@ -95,6 +95,12 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
             ("v > 1", rival, insert, failure),
             ("v > 1 order by k desc limit 5", rival, insert, failure),
             ("abs(v) = 7", "update t set v = 7 where k = 1", insert, failure),
+            ("v > 1 order by k limit 1", "insert into t values (0, 7)", insert, failure),
+            ("v > 1 order by k desc limit 1", rival, insert, failure),
+            ("v > 0 order by v limit 1", "insert into t values (0, 1)", insert, failure),
+            ("v > 1 order by -v limit 1", rival, insert, failure),
+            ("abs(v) > 1 order by k limit 1", "update t set v = 7 where k = 1", insert, failure),
+            ("v = 7", rival, "select k from t where k = 9", failure),
             ("v = 7", "insert into t values (9, 9)", insert, "COMMIT"),
             // The workers of a queue do not conflict with its producers.
             ("v > 1", rival, "delete from t where k = 2", "COMMIT"),
@@ -104,9 +110,31 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
             run(&mut b, &format!("{index}; table t"));
             run(&mut b, &format!("begin; select from t where {rest} for update skip locked"));
             assert!(run(&mut a, rival).ends_with(" 1"));
-            assert!(run(&mut b, write).ends_with(" 1"));
+            assert!(!run(&mut b, write).starts_with("ERROR"));
             assert_eq!(run(&mut b, "commit"), outcome, "{index}; {rest}; {rival}");
         }
+    }
+}
+
+#[test]
+fn skip_locked_does_not_depend_on_the_rows_that_it_has_read_ahead() {
+    for (order, first, second, new) in
+        [("k", 1, 2, 10), ("k desc", 9, 8, 0), ("v", 1, 2, 10), ("v desc", 9, 8, 0)]
+    {
+        let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+        run(&mut b, "create index on t (v); create table done (k int primary key)");
+        run(&mut b, "insert into t select i, i from generate_series(3, 9) i");
+        run(&mut a, "table done; table t");
+        run(&mut a, "begin isolation level read committed");
+        run(&mut a, &format!("select from t where k = {first} for update"));
+        run(&mut b, "begin");
+        let next = format!("select k from t order by {order} limit 1");
+        assert_eq!(run(&mut b, &format!("{next} for update skip locked")), second.to_string());
+        run(&mut a, "delete from t where k = 5");
+        run(&mut a, &format!("insert into t values ({new}, {new})"));
+        assert_eq!(run(&mut a, "commit"), "COMMIT");
+        run(&mut b, &format!("insert into done values ({second})"));
+        assert_eq!(run(&mut b, "commit"), "COMMIT", "{order}");
     }
 }
 
