@@ -7,6 +7,7 @@ use spanner_values::{
 
 use super::declared::declared_result;
 use super::expression::record;
+use super::type_calls::called_type;
 use super::types::choose;
 use super::{Binder, Field, Typed};
 use crate::plan::{Aggregate, Plan, Source, Tree};
@@ -134,11 +135,7 @@ impl Binder<'_> {
                 }
             }
             (_, [only]) if !only.ty.is_record() => {
-                let is_literal =
-                    matches!((&only.expr, only.ty), (Expr::Constant(..), Type::Unknown));
-                if let Some(ty) = Type::from_name(name)
-                    && (is_literal || overloads(name).is_empty())
-                {
+                if let Some(ty) = called_type(name, only) {
                     return self.cast_by_call(only.clone(), ty);
                 }
             }

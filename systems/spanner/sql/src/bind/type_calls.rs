@@ -5,7 +5,7 @@
 //! too. That remains where PostgreSQL finds no single function, and for a value that only the
 //! cast can read.
 
-use spanner_values::{Result, Type};
+use spanner_values::{Expr, Result, Type, overloads};
 
 use super::{Binder, Typed};
 
@@ -29,6 +29,13 @@ impl Binder<'_> {
         }
         self.cast(argument, (result, -1))
     }
+}
+
+/// Returns the type to which a call with one argument casts. A literal is cast even if functions
+/// have the type's name, as `int4range` does.
+pub(super) fn called_type(name: &str, argument: &Typed) -> Option<Type> {
+    let is_literal = matches!((&argument.expr, argument.ty), (Expr::Constant(..), Type::Unknown));
+    if is_literal || overloads(name).is_empty() { Type::from_name(name) } else { None }
 }
 
 /// Returns the type that PostgreSQL gives to a parameter, if it is another one and Spanner has it.
