@@ -61,8 +61,8 @@ impl Promote {
     }
 }
 
-/// Returns the term of a new primary: the time in milliseconds, which also exceeds the terms that it
-/// has missed. After a wrong clock, rivals must still differ, because a term is its primary's name.
+/// Returns the term of a new primary: the time in milliseconds, which also exceeds the terms that
+/// it has missed. After a wrong clock, rivals must still differ, because a term names its primary.
 pub fn next_term(known: u64, now: u64) -> u64 {
     if now > known { now } else { known + 1 + now % TERM_SPREAD }
 }
