@@ -6,7 +6,9 @@ use std::io;
 use bytes::Bytes;
 use commands::backup::Summary;
 use commands::program::runtime;
-use dynamo_types::commands::{MAX_KEY_BYTES, describe_piece, join_pieces, measure_piece};
+use dynamo_types::commands::{
+    MAX_KEY_BYTES, describe_piece, join_pieces, measure_piece, string_piece,
+};
 use dynamo_types::{Kind, Reply, Text};
 use futures_util::future::try_join_all;
 use node::Address;
@@ -213,11 +215,15 @@ impl Loader {
         if !self.send_now(label.clone(), payload.clone())? {
             return Ok(());
         }
-        if measure(&payload)? + bytes > MAX_KEY_BYTES {
-            self.note(&label.name, Obstacle::Siblings);
-            return Ok(());
+        let link = &mut self.links[0];
+        if measure(&payload)? + bytes <= MAX_KEY_BYTES {
+            return self.runtime.block_on(add_siblings(link, &label, &siblings));
         }
-        self.runtime.block_on(add_siblings(&mut self.links[0], &label, &siblings))
+        if !self.runtime.block_on(add_large_siblings(link, &label.name, &payload, &siblings))? {
+            self.send_now(label.clone(), payload)?;
+            self.note(&label.name, Obstacle::Siblings);
+        }
+        Ok(())
     }
 
     /// Replaces a key at once. Returns whether the cluster has taken it.
@@ -275,7 +281,7 @@ impl Obstacle {
         match self {
             Obstacle::Size => "are too large",
             Obstacle::Stream => "are streams, which need a cluster founded with --consistent",
-            Obstacle::Siblings => "lack their siblings, which are too large together",
+            Obstacle::Siblings => "lack their siblings, which are too large for an earlier release",
             Obstacle::Database => "are in databases above 15",
         }
     }
@@ -313,6 +319,31 @@ async fn add_siblings(link: &mut Link, label: &Label, others: &[Bytes]) -> io::R
         receive(link).await?;
     }
     Ok(())
+}
+
+/// Adds siblings that exceed what `DYNAMO.PUT` allows. Returns whether the cluster has taken them.
+/// Otherwise the key may show another value than that of its payload.
+async fn add_large_siblings(
+    link: &mut Link,
+    name: &[u8],
+    payload: &Bytes,
+    others: &[Bytes],
+) -> io::Result<bool> {
+    let (oldest, later) = others.split_last().expect("The key has siblings.");
+    link.send(&[b"SET", name, oldest, b"XX", b"KEEPTTL"]);
+    if !has_fitted(link).await? {
+        return Ok(false);
+    }
+    let pieces = later.iter().rev().cloned().map(string_piece).chain([payload.clone()]);
+    for (index, piece) in pieces.enumerate() {
+        link.send(&[b"DYNAMO.EXTEND", name, (index + 1).to_string().as_bytes(), &piece]);
+        match has_fitted(link).await {
+            Ok(true) => {}
+            Err(why) if !why.to_string().starts_with("ERR ") => return Err(why),
+            _ => return Ok(false),
+        }
+    }
+    Ok(true)
 }
 
 /// Reads the reply to a write, and returns whether its key had room for it.

@@ -5,7 +5,9 @@ use std::io;
 
 use archive::Format;
 use bytes::Bytes;
-use dynamo_types::commands::{DATABASES, MAX_KEY_BYTES, describe_piece, measure_piece};
+use dynamo_types::commands::{
+    DATABASES, MAX_KEY_BYTES, SIBLINGS_CURSOR, describe_piece, measure_piece,
+};
 use dynamo_types::{Kind, Reply, Text};
 use futures_util::future::try_join_all;
 use node::Address;
@@ -143,13 +145,41 @@ async fn fetch_values(link: &mut Link, name: &[u8]) -> io::Result<Siblings> {
         Ok(None) => Ok(Siblings::Missing(NO_SIBLINGS.into())),
         // The string was replaced meanwhile.
         Err(why) if why.to_string().starts_with("WRONGTYPE") => Ok(Siblings::Values(Vec::new())),
-        Err(why) if why.to_string().starts_with("TOOLARGE") => Ok(Siblings::Missing(format!(
-            "it lacks the siblings of {}, which are too large together, and has the value that GET \
-             returns. Read them with DYNAMO.GET at the key's first primary, and SET one value",
-            Text(name)
-        ))),
+        Err(why) if why.to_string().starts_with("TOOLARGE") => fetch_each_value(link, name).await,
         Err(why) => Err(why),
     }
+}
+
+/// Reads siblings that do not fit into one message between nodes.
+async fn fetch_each_value(link: &mut Link, name: &[u8]) -> io::Result<Siblings> {
+    let unreadable = || {
+        Siblings::Missing(format!(
+            "it lacks the siblings of {}, which are too large together, and has the value that GET \
+             returns. Upgrade all nodes, and allow this user DYNAMO.PIECE",
+            Text(name)
+        ))
+    };
+    for _ in 0..FETCH_ATTEMPTS {
+        let mut values = Vec::new();
+        let mut cursor = Bytes::from_static(SIBLINGS_CURSOR);
+        loop {
+            let reply = match ask_if_allowed(link, &[b"DYNAMO.PIECE", name, &cursor]).await {
+                Ok(Some(reply)) => reply,
+                Err(why) if !why.to_string().starts_with("WRONGTYPE") => return Err(why),
+                _ => return Ok(unreadable()),
+            };
+            let mut words = strings(&reply)?.into_iter();
+            match words.next() {
+                Some(value) => values.push(value),
+                // The string was replaced meanwhile.
+                None if values.is_empty() => return Ok(Siblings::Values(values)),
+                None => break,
+            }
+            let Some(next) = words.next() else { return Ok(Siblings::Values(values)) };
+            cursor = next;
+        }
+    }
+    Err(io::Error::other(format!("the siblings of {} keep changing: try again", Text(name))))
 }
 
 /// Returns the next names, and the cursor after them unless they are the last.

@@ -132,7 +132,7 @@ fn a_restore_gives_no_new_right_to_clients_without_a_password() {
 }
 
 #[test]
-fn siblings_that_exceed_a_message_do_not_stop_a_backup() {
+fn siblings_that_exceed_a_message_are_saved_at_every_node_and_restored() {
     let mut cluster = cluster(3, &[]);
     cluster.nodes().for_each(|node| Connection::new(&cluster, node).expect(&[("ping", "PONG")]));
     for node in cluster.nodes() {
@@ -149,16 +149,20 @@ fn siblings_that_exceed_a_message_do_not_stop_a_backup() {
     let mut client = Connection::new(&cluster, 0);
     client.expect(&[("dynamo.consistency r 3", "OK")]);
     client.wait_for("strlen big", "23000000");
+    client.expect(&[("expireat big 9000000000", "1")]);
     let top = tempfile::tempdir().unwrap();
-    let outcomes = Vec::from_iter(cluster.nodes().map(|node| {
+    let target = Single::with_usual_timers(&top.path().join("data"), &[]);
+    for node in cluster.nodes() {
         let file = top.path().join(node.to_string());
         let endpoints = format!("--endpoints={}", cluster.endpoint(node));
         let (code, text) = testkit::wait_for("the end of anti-entropy", || {
             let outcome = crate::run(&["backup", file.to_str().unwrap(), &endpoints]);
             Some(outcome).filter(|(_, text)| !text.contains("TRYAGAIN"))
         });
-        assert!(code == 0 && text.contains("1 keys"), "{text}");
-        text.contains("lacks the siblings of big")
-    }));
-    assert_eq!(outcomes.iter().filter(|lacks| **lacks).count(), 2, "The coordinator has them.");
+        assert!(code == 0 && text.contains("1 keys") && !text.contains("siblings"), "{text}");
+        restore(&file, &target);
+        let mut client = target.connect();
+        assert!(client.ask("dynamo.get big").replace('\0', "").ends_with(" [2 1 0]]"));
+        client.expect(&[("getrange big -1 -1", "2"), ("expiretime big", "9000000000")]);
+    }
 }

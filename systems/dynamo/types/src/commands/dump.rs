@@ -74,6 +74,11 @@ pub(super) fn piece_from(object: &Object, first: &Field) -> (Option<Bytes>, Opti
     (cutter.finish(), None)
 }
 
+/// Returns the payload of a string.
+pub fn string_piece(value: Bytes) -> Bytes {
+    Value { kind: Kind::String, items: Vec::from([(value, Bytes::new())]) }.encode()
+}
+
 /// Returns the type of a payload and the number of its items.
 ///
 /// # Errors

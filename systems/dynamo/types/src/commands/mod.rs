@@ -44,7 +44,7 @@ pub use arguments::{
 pub use claims::{has_unclaimed, is_barrier, must_wait, passes_hold, skips_queue};
 pub use command::{Access, Command, Keys};
 pub use cost::Cost;
-pub use dump::{describe_piece, dump, dump_in_pieces, join_pieces, measure_piece};
+pub use dump::{describe_piece, dump, dump_in_pieces, join_pieces, measure_piece, string_piece};
 pub use evidence::{Evidence, evidence, overwrites, renews};
 pub(crate) use fence::incremented_field;
 pub use fence::{
@@ -55,6 +55,7 @@ pub use fields::MAX_KEY_BYTES;
 pub use keys::type_name;
 pub use plan::{Plan, Step, execute};
 pub use relocation::{DATABASES, Relocation, Verb, database};
+pub use restore::SIBLINGS_CURSOR;
 pub use scan::{CURSOR_SHIFT, Scan, matches};
 pub use scripts::{is_script, is_writing_script, script};
 pub use steps::Call;

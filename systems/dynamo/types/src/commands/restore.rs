@@ -16,6 +16,7 @@ use super::keys::{self, Clock};
 use super::rdb;
 use super::steps::OWN_DUMP;
 use super::streams::NO_STREAMS;
+use crate::causality::VersionVector;
 use crate::edit::Edit;
 use crate::entry::{Field, Kind};
 use crate::reply::Reply;
@@ -39,6 +40,10 @@ pub(super) const INTERNAL: &[Command] =
     &[Command::key(OWN_DUMP, 2, Read, |edit, _| Ok(dump(edit.object(), edit.author().now).into()))];
 
 const NO_PIECES: &str = "without a leader, DYNAMO.PIECE returns a large key piece by piece";
+
+/// The cursor at which `DYNAMO.PIECE` returns the concurrent values of a string, one by one and the
+/// latest first. Earlier releases reply `WRONGTYPE`.
+pub const SIBLINGS_CURSOR: &[u8] = b"siblings";
 
 /// The most bytes and the most items that `DUMP` returns without a leader. No larger reply fits
 /// into a message, and `RESTORE` takes only a quarter of those items.
@@ -120,6 +125,9 @@ fn check_dump(edit: &Edit) -> Result<(), Reply> {
 /// Replies with the piece at a cursor, and with the next cursor unless it is the last. The first
 /// cursor is empty. A later one fails if the key has ended, or has changed its type.
 fn piece(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
+    if let Some(place) = arguments[0].strip_prefix(SIBLINGS_CURSOR) {
+        return Ok(Reply::bulks(sibling(edit, place).unwrap_or_default()));
+    }
     let Some(kind) = edit.kind() else {
         let is_first = arguments[0].is_empty();
         return if is_first { Ok(Reply::Array(Vec::new())) } else { Err(type_error()) };
@@ -135,8 +143,28 @@ fn piece(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     Ok(Reply::bulks(piece.into_iter().chain(cursor)))
 }
 
-/// Adds a piece to a collection, given the number of items in the earlier pieces. Replies with 0 if
-/// the key has ended since its first piece. An empty piece asks whether keys may be large.
+/// Returns the sibling at a place and the next cursor, unless the string has changed. A place is
+/// empty at first, and then the digest of the key and an index.
+fn sibling(edit: &Edit, place: &[u8]) -> Option<Vec<Bytes>> {
+    if edit.kind() != Some(Kind::String) {
+        return None;
+    }
+    let digest = edit.object().digest().to_be_bytes();
+    let index = match place {
+        [] => 0,
+        _ => u32::from_be_bytes(place.strip_prefix(&digest)?.try_into().ok()?),
+    };
+    let mut rest = edit.object().siblings(&Field::first(Kind::String)).into_iter();
+    let mut words = Vec::from([rest.nth(index as usize)?]);
+    if rest.next().is_some() {
+        words.push([SIBLINGS_CURSOR, &digest, &(index + 1).to_be_bytes()].concat().into());
+    }
+    Some(words)
+}
+
+/// Adds a piece to a collection, given the number of items in the earlier pieces. For a string, a
+/// piece is its latest sibling. Replies with 0 if the key has ended since its first piece. An empty
+/// piece asks whether keys may be large.
 fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     let earlier = integer(&arguments[0])?;
     if arguments[1].is_empty() && !edit.is_serial() {
@@ -146,7 +174,13 @@ fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     match edit.kind() {
         None => return Ok(false.into()),
         Some(kind) if kind != value.kind => return Err(type_error()),
-        Some(Kind::String) => return Err(malformed()),
+        Some(Kind::String) if edit.is_serial() || earlier < 1 => return Err(malformed()),
+        Some(Kind::String) => {
+            check_growth(edit, value.bytes())?;
+            let sibling = Bytes::copy_from_slice(&value.items[0].0);
+            edit.set_after(Field::first(Kind::String), &VersionVector::default(), sibling);
+            return Ok(true.into());
+        }
         // Only a list would change if a delayed copy of the command ran too.
         Some(Kind::List) if edit.object().length(Kind::List) as i64 != earlier => {
             return Err(error("The list has changed since its last piece. Pause its clients."));
