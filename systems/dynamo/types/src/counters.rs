@@ -21,6 +21,9 @@
 //! over 0.3 s, within 5 s of a restart or a change of members. A counter that was reset beside
 //! concurrent increments keeps a few hundred bytes of history until its next reset.
 //!
+//! The deletion of a hash gives tallies to about 60,000 counters. In the others, a concurrent
+//! increment outlasts it only if its coordinator had noticed the partition.
+//!
 //! Increments that are older than a reset end if they can be told apart from the later ones. A
 //! value that is no number merges as a string. A counter stays as a sibling unless the context has
 //! seen all its increments. A new counter and a concurrent number can be two siblings, although
@@ -134,6 +137,7 @@ impl<'a> Counter<'a> {
             tally.include(series, sum);
         }
         self.absorb_resets(tally);
+        self.absorb_bulk_resets(tally);
         migration::absorb(self, tally);
         // A deletion of which nothing is known follows all increments, as in formats 1 and 2.
         let is_unknown = is_new
@@ -365,6 +369,34 @@ impl<'a> Counter<'a> {
             tally.epoch.start.take_if(is_start_gone);
             tally.end_removed(is_gone);
             tally.epoch.resets.extend(resets);
+        }
+    }
+
+    /// Ends what a reset without a tally may have seen of each sum: the part before the first
+    /// subtotal that it has not seen, or else all.
+    fn absorb_bulk_resets(self, tally: &mut Tally) {
+        for marker in self.object.versions(&markers::outage(Outage::BulkReset, &[])) {
+            let Ok(seen) = postcard::from_bytes::<VersionVector>(marker.bytes()) else { continue };
+            if tally.is_undone(marker.dot) {
+                continue;
+            }
+            let subtotals = subtotals::of(self);
+            for (series, sum) in Vec::from_iter(tally.live()) {
+                let first = Dot { actor: series.actor, count: series.first };
+                let is_split =
+                    tally.context.contains(marker.dot) && tally.ended_part(series).is_some();
+                if is_split || !seen.contains(series.base.unwrap_or(first)) {
+                    continue;
+                }
+                let mut own = subtotals.iter().filter(|it| it.dot.actor == series.actor);
+                let part = match own.find(|it| !seen.contains(it.dot)) {
+                    Some(subtotal) => subtotal.part_of(series),
+                    None => Some(sum),
+                };
+                if let Some(part) = part {
+                    tally.end_part(series, part);
+                }
+            }
         }
     }
 

@@ -79,6 +79,8 @@ pub(crate) enum Outage {
     Subtotal = 16,
     /// It is a witness in a hash with other fields, which a reset that it has missed may remove.
     OtherFields = 17,
+    /// It has reset more counters than it could give tallies, and has seen these writes.
+    BulkReset = 18,
 }
 
 /// What a version is about: the hash of a member or of a list's element, or else its kind.
@@ -183,7 +185,7 @@ pub(crate) fn ledger(counter: &Field) -> Field {
 
 /// Returns whether an outage marker describes a counter.
 pub(crate) fn is_of_counter(marker: &Field) -> bool {
-    [Outage::Reset, Outage::Tally, Outage::Expiry, Outage::Subtotal]
+    [Outage::Reset, Outage::Tally, Outage::Expiry, Outage::Subtotal, Outage::BulkReset]
         .iter()
         .any(|it| marker.name.get(1) == Some(&(*it as u8)))
 }

@@ -48,7 +48,8 @@ pub(crate) enum Renewal {
 
 /// The sums of one actor before one of its increments.
 pub(crate) struct Subtotal {
-    dot: Dot,
+    /// That increment.
+    pub dot: Dot,
     /// The time of that increment.
     pub time: u64,
     sums: BTreeMap<Series, Sum>,

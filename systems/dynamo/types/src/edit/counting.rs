@@ -23,10 +23,9 @@ use crate::tally::{Reset, Tally, Witness};
 /// About the size of a new tally, besides the name of its counter.
 const TALLY_BYTES: usize = 256;
 
-/// The size of the tallies from which the deletion of a large hash begins no more, because its
-/// record is limited: about 60,000. Without one, a concurrent increment brings back the earlier
-/// increments of its coordinator.
-const MAX_BEGUN_BYTES: usize = 16 << 20;
+/// The size of the tallies from which the deletion of a large hash stores no more, because its
+/// record is limited: about 60,000. One marker then stands for the others.
+const MAX_RESET_BYTES: usize = 16 << 20;
 
 /// What one write does to counters.
 #[derive(Clone, Default)]
@@ -199,33 +198,67 @@ impl<'a> Edit<'a> {
         let mut fields = counters::tallied(self.object);
         fields.extend(self.counting.tallies.keys().cloned());
         fields.retain(|field| self.object.has(field));
+        let mut first_number = None;
+        let mut has_more = false;
         if self.flagged.is_some() || self.counting.deadline.is_some() {
             let countable = || self.object.iter().take_while(|(field, _)| field.kind.can_count());
             let mut numbers = countable().filter(|(field, version)| {
                 (version.bytes().is_empty() || number(version.bytes()).is_some())
                     && self.object.is_counter(field)
             });
-            fields.extend(numbers.next().map(|(field, _)| field.clone()));
-            let mut bytes = 0;
-            for (field, _) in countable().filter(|(_, version)| self.must_tally(version)) {
-                fields.insert(field.clone());
-                bytes += TALLY_BYTES + field.name.len();
-                if bytes > MAX_BEGUN_BYTES {
-                    break;
-                }
-            }
+            first_number = numbers.next().map(|(field, _)| field.clone());
+            let mut wanted = countable().filter(|(_, version)| self.must_tally(version));
+            let first = wanted.by_ref().take(MAX_RESET_BYTES / TALLY_BYTES);
+            fields.extend(first.map(|(field, _)| field.clone()));
+            has_more = wanted.next().is_some();
         }
-        fields.iter().for_each(|field| self.note_reset(field));
+        if let Some(field) = first_number {
+            self.note_reset(&field);
+        }
+        self.note_resets(fields);
+        if has_more {
+            self.mark_bulk_reset();
+        }
     }
 
     /// Notes that a command deletes the key. An earlier reset may have emptied a counter, and a
     /// witness may undo that one.
     pub(super) fn note_deletion(&mut self) {
         if self.object.has_void_markers() {
-            for field in counters::tallied(self.object) {
-                self.note_reset(&field);
-            }
+            self.note_resets(counters::tallied(self.object));
         }
+    }
+
+    /// Notes the resets of a deletion. The counters for which its record has no room lose their
+    /// tallies.
+    fn note_resets(&mut self, fields: BTreeSet<Field>) {
+        let room = MAX_RESET_BYTES.min(MAX_KEY_BYTES.saturating_sub(self.stored_bytes()));
+        let mut bytes = self.pending_tally_bytes();
+        let mut has_more = false;
+        for field in fields {
+            if !self.counting.tallies.contains_key(&field) {
+                bytes += TALLY_BYTES + field.name.len();
+                if bytes > room && self.allows_large_keys() {
+                    self.remove_versions(&markers::tally(&field, false));
+                    self.remove_versions(&markers::tally(&field, true));
+                    has_more = true;
+                    continue;
+                }
+            }
+            self.note_reset(&field);
+        }
+        if has_more {
+            self.mark_bulk_reset();
+        }
+    }
+
+    /// Leaves the writes that it has seen, for the counters that it resets without a tally.
+    fn mark_bulk_reset(&mut self) {
+        let Some(context) = self.counting.context else { return };
+        let name = markers::outage(Outage::BulkReset, &[]);
+        let seen = postcard::to_allocvec(context).expect("A vector has room.");
+        self.remove_versions(&name);
+        self.insert(name, Content::Value(seen.into()));
     }
 
     /// Notes that a command is about to remove versions of a field.

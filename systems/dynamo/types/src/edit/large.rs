@@ -37,7 +37,7 @@ impl Edit<'_> {
 
     /// Returns the most that a collection may hold, as [`crate::Object::bytes`] counts.
     pub(crate) fn max_collection_bytes(&self) -> usize {
-        if self.sizes.threshold.is_some() { MAX_COLLECTION_BYTES } else { self.max_bytes() }
+        if self.allows_large_keys() { MAX_COLLECTION_BYTES } else { self.max_bytes() }
     }
 
     /// Returns the size of the versions that it has stored so far.
@@ -76,6 +76,10 @@ impl Edit<'_> {
         self.insert_flagged(field, Content::Value(value.freeze()), is_if_absent);
         self.sizes.spliced = spliced;
         result
+    }
+
+    pub(super) fn allows_large_keys(&self) -> bool {
+        self.sizes.threshold.is_some()
     }
 
     /// Returns whether the key is large, and has fields that a deletion removes.

@@ -16,6 +16,7 @@ pub struct Replica {
     pub time: u64,
     /// The time of the last fault that it has noticed.
     pub fault_time: u64,
+    pub has_large_keys: bool,
     actor: Actor,
 }
 
@@ -51,6 +52,9 @@ impl Replica {
         let stamp = Stamp { time: self.time, tag: self.actor.0 << 32 | dot.count };
         let mut edit = Edit::new(&mut self.object, Author { dot, stamp, now: self.time / 1000 });
         edit.set_context(&self.context);
+        if self.has_large_keys {
+            edit.enable_large_keys(1 << 20);
+        }
         let result = write(&mut edit);
         self.change = edit.finish();
         self.context.add(dot);
@@ -70,7 +74,7 @@ impl Replica {
     }
 }
 
-/// Executes a command as a coordinator does. Returns whether that has changed the key.
+/// Executes commands in one write, as a coordinator does. Returns whether that has changed the key.
 pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
     let fault_time = replica.fault_time;
     replica.edit(|edit| {
@@ -88,7 +92,7 @@ pub fn write(replica: &mut Replica, line: &str, mode: Mode) -> bool {
             }
         }
         let before = edit.object().digest();
-        execute(&words(line), edit);
+        line.split("; ").for_each(|command| _ = execute(&words(command), edit));
         edit.object().digest() != before
     })
 }

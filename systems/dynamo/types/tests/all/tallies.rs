@@ -1,5 +1,6 @@
 //! Whatever a key has merged, the next command acts on the value and the expiry that it shows.
 
+use dynamo_types::commands::MAX_KEY_BYTES;
 use dynamo_types::{Field, Kind, VersionVector};
 use model::Random;
 
@@ -193,4 +194,67 @@ fn an_expiry_that_a_counter_has_missed_ends_none_of_its_later_increments() {
     first.merge(&second);
     write(&mut first, "incr k", Mode::Witness(0));
     assert_eq!([read(&first, "get k"), first.run("get k")], ["16"; 2]);
+}
+
+/// The length of a counter's name. It lets a few hundred tallies fill a record.
+const NAME_BYTES: usize = 100_000;
+
+/// The counters that one write increments.
+const BATCH: usize = 50;
+
+fn increment_all(replica: &mut Replica, count: usize, amount: i64, mode: Mode) {
+    let increment = |index| format!("hincrby k {index}{} {amount}", "x".repeat(NAME_BYTES));
+    for first in (0..count).step_by(BATCH) {
+        write(replica, &Vec::from_iter((first..first + BATCH).map(increment)).join("; "), mode);
+    }
+}
+
+/// Returns two replicas of a large hash. The second one has added 10 to each counter.
+fn with_counters(count: usize, mode: Mode) -> [Replica; 2] {
+    let [mut first, mut second] = [1, 2].map(Replica::new);
+    first.has_large_keys = true;
+    second.has_large_keys = true;
+    increment_all(&mut first, count, 100, Mode::Unaware);
+    second.merge(&first);
+    increment_all(&mut second, count, 10, mode);
+    first.merge(&second);
+    [first, second]
+}
+
+#[test]
+fn no_deleted_increment_returns_in_a_hash_with_very_many_counters() {
+    let (count, aware) = (200, Mode::Contested(10));
+    let replicas = with_counters(count, Mode::Unaware);
+    for (deletion, mode) in
+        [(aware, Mode::Unaware), (aware, aware), (Mode::Unaware, Mode::Witness(10))]
+    {
+        let [mut first, mut second] = replicas.clone();
+        write(&mut first, "del k", deletion);
+        second.fault_time = second.time;
+        second.time += 5;
+        increment_all(&mut second, count, 1, mode);
+        first.merge(&second);
+        // The views fill more than one record.
+        first.edit(|edit| edit.apply_outage_markers());
+        clean_up(&mut first);
+        let values = read(&first, "hvals k");
+        let values = Vec::from_iter(values.split(|it: char| !it.is_ascii_digit()));
+        assert!(values.iter().all(|it| ["", "1"].contains(it)), "{deletion:?}, {mode:?}");
+        // Only a subtotal tells the new increment of a counter without a tally from the old ones.
+        if deletion == aware && mode == aware {
+            assert_eq!(values.concat().len(), count);
+        }
+    }
+}
+
+#[test]
+fn the_deletion_of_a_hash_with_very_many_tallies_fits_into_a_record() {
+    let [mut first, _] = with_counters(350, Mode::Witness(10));
+    let added = first.edit(|edit| {
+        edit.enable_flags(true);
+        edit.clear();
+        edit.added_bytes()
+    });
+    assert!(added < MAX_KEY_BYTES, "{added}");
+    assert_eq!(read(&first, "hlen k"), "0");
 }

@@ -15,9 +15,8 @@
 //!
 //! - An element counts with up to 80 extra bytes, and `DUMP` takes at most two million elements.
 //! - A fallback node takes no key that exceeds its room for hints.
-//! - `DEL`, `SET` and an expiry log a few bytes, and free the memory over the next seconds. A hash
-//!   keeps apart the concurrent increments of about 60,000 fields; in further ones, such an
-//!   increment brings back the earlier ones of its coordinator.
+//! - `DEL`, `SET` and an expiry log a few bytes, and free the memory over the next seconds. For a
+//!   hash whose counters several nodes have incremented, they log up to 16 MiB.
 //! - An outage lets the coordinator read the whole key once more after each merge, if it has had
 //!   `LREM`, `DEL` or an abandoned write. After `LTRIM` or `ZREMRANGEBY…`, it also sorts the key.
 
