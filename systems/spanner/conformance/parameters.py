@@ -102,7 +102,7 @@ def compare_type_calls(own: psycopg.Connection[Any], peer: psycopg.Connection[An
             elif parameter and isinstance(expected, str) and found[1] == cast:
                 kind = "calls as released"
             elif parameter and name == OTHER_PARAMETER and found[1] == expected[1]:
-                kind = "calls as released"
+                kind = "calls with another parameter"
             else:
                 kind = "different"
                 print(f"{text} with {value}\n  Synod:      {found}\n  PostgreSQL: {expected}")
