@@ -94,6 +94,8 @@ impl Progress {
     pub fn demand_pull(&mut self) {
         self.has_pulled = false;
         self.is_blocked = false;
+        // The log would wait for its downloads, and it could then block all further pulls.
+        self.held = None;
     }
 
     pub fn note_durable(&mut self, length: u64) {

@@ -168,6 +168,20 @@ fn a_loose_branch_stays_if_a_side_removes_its_file_long_after_packing_it() {
 }
 
 #[test]
+fn the_removal_of_a_loose_branch_during_a_held_pull_does_not_stop_the_log() {
+    let (mut servers, mut other, mut client) = with_loose_branches();
+    client.set_hoard(["e".into()].into()).unwrap();
+    run(&mut other, "write e/a 1; write f 1").and(servers.sync(&mut other)).unwrap();
+    client.doubt();
+    servers.step(&mut client).unwrap();
+    assert!(client.holds_pull());
+    run(&mut client, "rm refs/y; write f 2").unwrap();
+    client.resume_pull().unwrap();
+    servers.sync(&mut client).unwrap();
+    assert!(client.is_clean());
+}
+
+#[test]
 fn without_a_base_all_packed_references_stay_and_are_flagged() {
     let (mut servers, mut earlier, mut later) = two_clients();
     run(&mut earlier, "create HEAD; mkdir objects").unwrap();
