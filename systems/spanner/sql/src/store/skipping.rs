@@ -6,8 +6,9 @@
 //! that has stopped early counts only up to its last such row, so the workers of a queue conflict
 //! neither with each other nor with the producers at its end.
 //!
-//! A transaction that goes on to read and change only the returned rows is not checked. New rows
-//! count as skipped for it, or every producer would abort the workers of a short queue.
+//! A transaction is checked if it goes on to use other rows of a scanned table, or writes any other
+//! row after a query has run out. Otherwise new rows count as skipped for it, or every producer
+//! would abort the workers of a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -38,11 +39,13 @@ pub(super) struct SkippingReads {
     /// The keys of the rows that were returned or skipped.
     candidates: BTreeSet<Bytes>,
     key_bytes: usize,
+    /// The tables that were scanned.
+    tables: BTreeSet<u32>,
     /// Whether a query has run out of rows.
     pub is_exhausted: bool,
     /// Whether a result may depend on what a scan has read after its last candidate.
     needs_whole_scans: bool,
-    /// Whether the transaction has since read other rows, which may be newer than the scans.
+    /// Whether the transaction has since read other rows of those tables. They may be newer.
     has_other_reads: bool,
 }
 
@@ -54,10 +57,19 @@ impl SkippingReads {
 
     pub fn note_locked_reads(&mut self, reads: &[Read]) {
         let is_other = |read: &Read| match read {
-            Read::Get(key) => self.is_other_row(key),
-            Read::Scan(scan) => table_of(&scan.span.start) >= FIRST_OID,
+            Read::Get(key) => self.has_scanned(key) && self.is_other_row(key),
+            Read::Scan(scan) => self.has_scanned(&scan.span.start),
         };
         self.has_other_reads |= !self.log.is_empty() && reads.iter().any(is_other);
+    }
+
+    /// Returns whether a key belongs to a scanned table.
+    fn has_scanned(&self, key: &[u8]) -> bool {
+        self.tables.contains(&table_of(key))
+    }
+
+    fn may_depend_on_scans(&self, written: &Bytes) -> bool {
+        (self.is_exhausted || self.has_scanned(written)) && self.is_other_row(written)
     }
 
     fn is_other_row(&self, key: &Bytes) -> bool {
@@ -144,6 +156,7 @@ impl Transaction {
         // The transaction's own rows can be candidates, and are not in the log.
         let has_own_rows = self.buffer.may_have_writes_in(&prefix_span(&table.to_be_bytes()));
         self.skipping.needs_whole_scans |= !is_streamed || has_own_rows;
+        self.skipping.tables.insert(table);
     }
 
     /// Notes the keys of rows that SKIP LOCKED returns or skips.
@@ -177,7 +190,7 @@ impl Transaction {
         let mut writes = self.buffer.writes_in(&Span::default(), &none);
         self.skipping.has_other_reads
             || self.buffer.has_runs()
-            || writes.any(|(key, _)| self.skipping.is_other_row(key))
+            || writes.any(|(key, _)| self.skipping.may_depend_on_scans(key))
     }
 
     /// Locks the scans of SKIP LOCKED. Fails if a row that was no candidate has changed.
@@ -192,6 +205,8 @@ impl Transaction {
         if outcome != Ok(true) {
             // The log may be gone, so no savepoint may save the transaction.
             self.give_up();
+        }
+        if outcome == Ok(false) {
             self.signal.has_missed_row.store(true, Relaxed);
         }
         if outcome? { Ok(()) } else { Err(concurrent_update()) }

@@ -105,9 +105,11 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
             // The workers of a queue do not conflict with its producers.
             ("v > 1", rival, "delete from t where k = 2", "COMMIT"),
             ("v > 1 limit 1", rival, insert, "COMMIT"),
+            ("v > 1 order by -v limit 1", rival, "insert into done values (2)", "COMMIT"),
+            ("v > 1", rival, "table done; delete from t where k = 2", "COMMIT"),
         ] {
             let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
-            run(&mut b, &format!("{index}; table t"));
+            run(&mut b, &format!("{index}; create table done (k int primary key); table t"));
             run(&mut b, &format!("begin; select from t where {rest} for update skip locked"));
             assert!(run(&mut a, rival).ends_with(" 1"));
             assert!(!run(&mut b, write).starts_with("ERROR"));
@@ -122,9 +124,9 @@ fn skip_locked_does_not_depend_on_the_rows_that_it_has_read_ahead() {
         [("k", 1, 2, 10), ("k desc", 9, 8, 0), ("v", 1, 2, 10), ("v desc", 9, 8, 0)]
     {
         let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
-        run(&mut b, "create index on t (v); create table done (k int primary key)");
+        run(&mut b, "create index on t (v)");
         run(&mut b, "insert into t select i, i from generate_series(3, 9) i");
-        run(&mut a, "table done; table t");
+        run(&mut a, "table t");
         run(&mut a, "begin isolation level read committed");
         run(&mut a, &format!("select from t where k = {first} for update"));
         run(&mut b, "begin");
@@ -133,7 +135,7 @@ fn skip_locked_does_not_depend_on_the_rows_that_it_has_read_ahead() {
         run(&mut a, "delete from t where k = 5");
         run(&mut a, &format!("insert into t values ({new}, {new})"));
         assert_eq!(run(&mut a, "commit"), "COMMIT");
-        run(&mut b, &format!("insert into done values ({second})"));
+        assert_eq!(run(&mut b, "insert into t values (50, 50)"), "INSERT 0 1");
         assert_eq!(run(&mut b, "commit"), "COMMIT", "{order}");
     }
 }
