@@ -281,7 +281,7 @@ impl Obstacle {
         match self {
             Obstacle::Size => "are too large",
             Obstacle::Stream => "are streams, which need a cluster founded with --consistent",
-            Obstacle::Siblings => "lack their siblings, which are too large for an earlier release",
+            Obstacle::Siblings => "lack their siblings, which need DYNAMO.EXTEND at all nodes",
             Obstacle::Database => "are in databases above 15",
         }
     }
@@ -334,12 +334,13 @@ async fn add_large_siblings(
     if !has_fitted(link).await? {
         return Ok(false);
     }
+    let is_refusal = |why: &str| why.starts_with("ERR ") || why.starts_with("NOPERM");
     let pieces = later.iter().rev().cloned().map(string_piece).chain([payload.clone()]);
     for (index, piece) in pieces.enumerate() {
         link.send(&[b"DYNAMO.EXTEND", name, (index + 1).to_string().as_bytes(), &piece]);
         match has_fitted(link).await {
             Ok(true) => {}
-            Err(why) if !why.to_string().starts_with("ERR ") => return Err(why),
+            Err(why) if !is_refusal(&why.to_string()) => return Err(why),
             _ => return Ok(false),
         }
     }
