@@ -124,17 +124,19 @@ impl Pool {
         result
     }
 
-    /// Asks the first node that answers who leads.
+    /// Asks the first node that answers who leads. Probes wait for this, so its time is limited.
     pub async fn find_leader(&self) {
-        let mut leader = None;
-        for _ in 0..=self.nodes.len() {
-            let turn = self.turn();
-            if let Ok(found) = self.try_leader(&turn).await {
-                leader = found;
-                break;
+        let search = async {
+            for _ in 0..=self.nodes.len() {
+                let turn = self.turn();
+                match self.try_leader(&turn).await {
+                    Ok(found) => return found,
+                    Err(_) => self.end(&turn),
+                }
             }
-            self.end(&turn);
-        }
+            None
+        };
+        let leader = tokio::time::timeout(2 * TIMEOUT, search).await.unwrap_or_default();
         *lock(&self.leader) = leader;
     }
 
