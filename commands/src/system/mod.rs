@@ -60,7 +60,7 @@ pub use over_order::{
     MemberProcess, Ordered, OverOrder, OverRaft, OverZab, ReplicatedState, ThreadSafeMachine,
 };
 pub use program::{OwnCommand, main, main_with};
-pub use security::only_reads_members;
+pub use security::{only_reads_members, searches_for_members};
 pub use served_order::ServedOrder;
 #[cfg(feature = "lab")]
 pub use simulated::SimulatedMachine;

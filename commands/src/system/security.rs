@@ -79,13 +79,18 @@ pub fn only_reads_members(question: &[u8]) -> bool {
     )
 }
 
+/// Returns whether a question at the peer port is part of the search for a member that has moved.
+pub fn searches_for_members(question: &[u8]) -> bool {
+    question.starts_with(moves::PREFIX)
+}
+
 /// Returns whether a question of the platform is no command of an operator. The search for a member
 /// that has moved, and the reports for a console, are traffic between members, which may share no
 /// file of logins. The search ignores the addresses of a sender that no member can be.
 fn needs_no_login(question: &[u8]) -> bool {
     only_reads_members(question)
         || workers::only_reads_workers(question)
-        || question.starts_with(moves::PREFIX)
+        || searches_for_members(question)
         || node::admin::asks_for_report(question)
         || node::admin::is_notice(question)
 }

@@ -6,7 +6,7 @@
 //! machine. A standalone ZooKeeper has no peer port, so its site has no such firewall: other
 //! machines may join only once the operator has made it part of an ensemble.
 
-use commands::system::only_reads_members;
+use commands::system::{only_reads_members, searches_for_members};
 use node::Config;
 use node::peers::Question;
 use replica::joiner::Response;
@@ -52,6 +52,8 @@ pub fn check(question: &Question, Front { flags, config, node, .. }: &Front) -> 
             Some(backup::QUESTION) => Verdict::Refuse(REMOTE_BACKUP.into()),
             // An import reads nothing, and only a tree without znodes takes it.
             Some(migrate::QUESTION) => Verdict::Admit,
+            // A server without further members ignores all addresses.
+            _ if searches_for_members(&question.bytes) => Verdict::Admit,
             _ => Verdict::AdmitToEnsemble,
         };
     }
