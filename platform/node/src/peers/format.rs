@@ -29,8 +29,8 @@
 //!
 //! A hello names its sender's port, so that a lagging node can connect back to a member that it
 //! does not know yet. In a response, the port is 1 if the sender proves the secret of its logins
-//! when it connects, and otherwise 0. A removed member, or a node of another system, gets a response
-//! with the recipient 65535, and so learns why it is refused.
+//! when it connects, and otherwise 0. A removed member, or a node of another system, gets a
+//! response with the recipient 65535, and so learns why it is refused.
 //!
 //! A node closes a connection at the first invalid byte, and logs why. Buffers grow with the
 //! received bytes, not with an announced length.

@@ -72,7 +72,7 @@ impl Peers {
                 continue;
             }
             if std::mem::take(&mut connection.was_denied) {
-                // The peer refuses this node until it repeats its own handshake, and sees that fail.
+                // The peer refuses this node until a new handshake of its own has failed.
                 let peer = Some(connection.peer);
                 let is_stale = |caller: &InboundConnection| caller.peer == peer && caller.is_proven;
                 let stale = self.inbound.iter().position(|it| it.as_ref().is_some_and(is_stale));

@@ -146,7 +146,7 @@ fn parse_count(text: &str, unit: u64) -> Parsed<u64> {
     Ok((count.max(0) as u64).saturating_mul(unit))
 }
 
-/// Parses a number of traces. It may be any, because the time and the bytes of a search are bounded.
+/// Parses a number of traces. It may be any, because a search has limits of time and bytes.
 fn parse_limit(text: &str) -> Parsed<usize> {
     text.parse().map_err(|_| "write a number of traces".into())
 }
