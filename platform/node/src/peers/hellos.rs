@@ -60,9 +60,10 @@ impl Peers {
     /// Checks that the certificate of an inbound connection is meant for this peer.
     fn check_host(&mut self, index: usize, peer: NodeId) -> Result<(), CloseReason> {
         let is_wanted = self.credentials.as_ref().is_some_and(|it| it.policy().checks_peer_hosts);
-        let Some(inbound) = self.inbound[index].as_ref().filter(|_| is_wanted) else {
+        if !is_wanted {
             return Ok(());
-        };
+        }
+        let Some(inbound) = &self.inbound[index] else { return Ok(()) };
         let Some(certificate) = inbound.stream.certificate() else { return Ok(()) };
         let route = self.routes.iter().find(|(node, _)| *node == peer);
         let hosts = route.map_or(&[][..], |(_, route)| &route.hosts);
@@ -77,12 +78,13 @@ impl Peers {
             outbound.retry_now();
             return Ok(());
         }
-        let is_possible = hello.from != NO_MEMBER;
-        if is_possible && self.is_on_demand(hello.from) {
+        if hello.from != NO_MEMBER && self.is_on_demand(hello.from) {
             return Ok(());
         }
-        let inbound = self.inbound[index].as_ref().filter(|_| is_possible && hello.port > 0);
-        let inbound = inbound.ok_or(CloseReason::WrongSender(hello.from))?;
+        if hello.from == NO_MEMBER || hello.port == 0 {
+            return Err(CloseReason::WrongSender(hello.from));
+        }
+        let inbound = self.inbound[index].as_ref().ok_or(CloseReason::WrongSender(hello.from))?;
         let target = SocketAddr::new(inbound.address.ip(), hello.port).into();
         let targets = vec![(target, Some(inbound.stream.has_tls()))];
         let route = Route { targets, hosts: Vec::new() };

@@ -74,7 +74,7 @@ pub(super) enum StateChange {
     Disconnected(CloseReason),
 }
 
-/// What the last handshake with a peer has shown about the secret of the logins.
+/// The result of the last handshake about the secret of the logins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PeerSecret {
     /// There was none.
