@@ -34,6 +34,7 @@ pub mod listeners;
 pub mod log;
 pub mod long_commands;
 pub mod metrics;
+mod mutex;
 mod peer_table;
 pub mod peers;
 pub mod private;

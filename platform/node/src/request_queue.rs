@@ -16,6 +16,7 @@ use tokio::sync::{Notify, SetOnce, oneshot};
 use crate::histogram::Histogram;
 use crate::housekeeping::is_housekeeping;
 use crate::long_commands::{LongCommands, Observation};
+pub use crate::mutex::lock;
 use crate::traces::TracedCall;
 
 /// The number of requests that may wait for a response. A client library opens about a hundred
@@ -553,10 +554,4 @@ fn fail<R>(requests: Requests<R>, error: RequestError) {
     for request in requests.into_iter().flatten() {
         (request.respond)(Err(error));
     }
-}
-
-/// Locks a value even if another thread panicked while it held the lock: none of them is ever left
-/// in an inconsistent state.
-pub fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

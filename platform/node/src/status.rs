@@ -12,7 +12,7 @@ use tokio::sync::{SetOnce, oneshot};
 use crate::contacts::Contacts;
 use crate::health::Health;
 use crate::histogram::Histogram;
-use crate::request_queue::lock;
+use crate::mutex::lock;
 use crate::trace::Trace;
 use crate::traces::Periodic;
 use crate::traffic::Traffic;

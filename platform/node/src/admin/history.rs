@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 
 use super::snapshot::millis;
-use crate::request_queue::lock;
+use crate::mutex::lock;
 
 /// The time that one record covers.
 const INTERVAL: Duration = Duration::from_secs(5);

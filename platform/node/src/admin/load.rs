@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::snapshot::millis;
 use crate::histogram::Distribution;
-use crate::request_queue::lock;
+use crate::mutex::lock;
 use crate::status::Status;
 
 /// The time that one sample covers, in milliseconds.

@@ -29,8 +29,8 @@ use super::snapshot::{Description, MemberState, Snapshot, millis};
 use super::{console, metrics, survey};
 use crate::handle::Handle;
 use crate::housekeeping::housekeeping;
+use crate::mutex::lock;
 use crate::peers::{MAX_QUESTION, Question};
-use crate::request_queue::lock;
 
 /// The time for a page. Its connection is closed after 10 s.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(8);

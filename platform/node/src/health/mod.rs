@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use model::NodeId;
 
-use crate::request_queue::lock;
+use crate::mutex::lock;
 use guard::Guard;
 pub(crate) use guard::Measurement;
 pub use space::Space;

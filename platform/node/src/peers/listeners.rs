@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 
-use super::error::PeersError;
 use super::event::{EventQueue, PeerEvent};
+use crate::error::PeersError;
 
 /// The delay before accepting again after the system has run out of file descriptors or memory.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);

@@ -14,7 +14,6 @@ mod accepting;
 mod access;
 mod counters;
 mod dialer;
-mod error;
 mod event;
 mod format;
 mod hellos;
@@ -43,7 +42,6 @@ use model::NodeId;
 
 pub use access::{Access, LoginSecret};
 pub use counters::Counters;
-pub use error::PeersError;
 use event::EventQueue;
 pub use event::PeerEvent;
 #[cfg(feature = "fuzzing")]
@@ -63,6 +61,7 @@ pub use stream::Channel;
 
 use crate::bind;
 use crate::engine::Engine;
+pub use crate::error::PeersError;
 use crate::tls::Credentials;
 
 /// The most peers at a time, besides workers. Their numbers can be any but the highest.

@@ -1,10 +1,9 @@
 //! The span of a call, from its submission until its response is delivered.
 
+use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
 
 use spans::{Context, Kind, Record, Span};
-
-use crate::request_queue::RequestError;
 
 /// What the clients' thread and the event loop share about a call that is recorded.
 #[derive(Debug)]
@@ -33,7 +32,7 @@ impl TracedCall {
     }
 
     /// Ends the span.
-    pub fn end(&self, mut span: Span, error: Option<RequestError>) {
+    pub fn end(&self, mut span: Span, error: Option<impl Display>) {
         self.name.get().inspect(|name| span.rename(name));
         error.inspect(|error| span.fail(error));
         if let Some(replied) = self.replied.get() {

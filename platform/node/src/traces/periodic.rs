@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use model::NodeId;
 
-use crate::request_queue::lock;
+use crate::mutex::lock;
 
 /// The pairs of a peer and a kind that are counted: four kinds for each possible peer.
 const MAX_KINDS: usize = 256;

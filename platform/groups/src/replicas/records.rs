@@ -10,7 +10,7 @@ use model::Process;
 use model::order::Order;
 use protocols_order::raft::{self, Base};
 
-use crate::Groups;
+use super::Groups;
 use crate::group::Group;
 use crate::interface::{Farewell, GroupId, Origin, Record};
 use crate::machine::Machine;

@@ -6,7 +6,7 @@ use model::order::Order;
 use model::{NodeSet, Out, Process};
 use protocols_order::raft::{self, Timer};
 
-use crate::Groups;
+use super::Groups;
 use crate::group::seat;
 use crate::interface::{GroupId, Record, Ticks};
 use crate::machine::{Machine, Parent};

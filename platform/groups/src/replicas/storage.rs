@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use model::Out;
 use protocols_order::raft;
 
-use crate::Groups;
+use super::Groups;
 use crate::interface::{Entry, GroupId, Message, Record};
 use crate::machine::{Machine, Parent};
 

@@ -8,10 +8,10 @@ use model::Process;
 use model::order::Order;
 use protocols_order::raft::{self, Base, Members, Position};
 
+use super::{Groups, seats};
 use crate::group::Group;
 use crate::interface::{Entry, GroupId, Origin, Record};
 use crate::machine::Machine;
-use crate::{Groups, seats};
 
 impl<M: Machine> Groups<M> {
     /// Applies every entry, because the lost members may have committed any of them.

@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use model::order::Order;
 use model::{NodeId, Out};
 
+use super::{Groups, ticks};
 use crate::interface::{Beat, GroupId, Message, Ticks};
 use crate::machine::{Machine, Parent};
-use crate::{Groups, ticks};
 
 /// The number of probes in a full window.
 const PROBES_PER_WINDOW: u64 = 8;

@@ -12,7 +12,7 @@ use model::order::Order;
 use model::{NodeId, Out, Process};
 use protocols_order::raft;
 
-use crate::Groups;
+use super::Groups;
 use crate::group::{FIRST_SLOT, seat};
 use crate::interface::{GroupId, Message, Record, StatePart, Ticks};
 use crate::machine::{Machine, Parent};

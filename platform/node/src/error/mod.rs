@@ -1,12 +1,15 @@
 //! The errors that stop a node or prevent its start.
 
+mod peers;
+
 use std::net::SocketAddr;
 use std::{error, fmt, io};
 
 use served::Exit;
 
+pub use peers::PeersError;
+
 use crate::log::LogError;
-use crate::peers::PeersError;
 
 /// An error that stops a node or prevents its start.
 #[derive(Debug)]

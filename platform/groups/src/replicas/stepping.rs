@@ -7,10 +7,10 @@ use model::order::{Indication, Order};
 use model::{Effect, NodeId, Out, Process};
 use protocols_order::raft::{self, Base, Raft};
 
+use super::{Groups, ticks};
 use crate::group::{Group, seat, weight_of};
 use crate::interface::{Entry, Event, GroupId, Message, Origin, Record};
 use crate::machine::{Machine, Parent};
-use crate::{Groups, ticks};
 
 /// The bytes of entries after which a flush ends its frame. A frame of the log has at most 64 MiB.
 const FRAME_BYTES: usize = 8 << 20;

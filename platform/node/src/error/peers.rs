@@ -5,7 +5,7 @@ use std::{error, fmt, io};
 
 use model::NodeId;
 
-/// An error of [`super::Peers::new`].
+/// An error of [`Peers::new`](crate::peers::Peers::new).
 #[derive(Debug)]
 pub enum PeersError {
     /// The port could not be opened.
