@@ -18,7 +18,7 @@ use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
 
-use crate::cluster::{FORMAT_QUESTION, FileSystem, GREETING, Process, allocate_buffers};
+use crate::cluster::{FORMAT_GATE, FileSystem, GREETING, Process, allocate_buffers};
 use crate::flags::{Gfs, Tuning};
 use crate::{chaos, cli, console, webhdfs};
 
@@ -162,12 +162,12 @@ impl Replication for Tuning {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        question.starts_with(GREETING) || question == FORMAT_QUESTION
+        question.starts_with(GREETING) || FORMAT_GATE.answer(question).is_some()
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if question == FORMAT_QUESTION {
-            return gfs::metadata::FORMAT.to_string().into_bytes();
+        if let Some(format) = FORMAT_GATE.answer(question) {
+            return format;
         }
         answer_with_workers::<Metadata, _>(question, config, node).await
     }

@@ -4,13 +4,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use commands::system::all_members_answer;
+use commands::system::FormatGate;
 use futures_util::future::join_all;
 use model::NodeId;
 use node::Url;
+use node::request_queue::RequestError;
 use replica::{Operation, ReplicatedCommand};
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::warn;
 use zookeeper::database::{Command, FORMAT};
 use zookeeper::server::Call;
 
@@ -20,33 +21,35 @@ use crate::survey::{self, Caller};
 /// The pause between two looks for new connections. A member that joins waits for the next one.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The pause between two attempts at the upgrade, or at a member without the latest format.
+/// The pause between two questions to a member without the latest format.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The age at which any answer is renewed, because a member can restart between two looks.
 const MAX_AGE: Duration = Duration::from_secs(30);
 
-/// Moves the cluster to the latest format once every member knows it.
-pub async fn upgrade(front: &Front) {
-    front.node.ready().await;
-    upgrade_to::<3>(front, Command::Upgrade).await;
-    upgrade_to::<4>(front, Command::SkipAnyVersion).await;
-}
+const GATE: FormatGate = FormatGate::new(FORMAT).with_question(survey::FORMAT);
 
-/// Waits until the cluster has a format. The leader proposes the command that begins it.
-async fn upgrade_to<const TARGET: u64>(front: &Front, command: Command) {
+/// Moves the cluster to the latest format once every member knows it. Only the leader asks them.
+pub async fn upgrade(front: &Front) {
     let Front { node, config, .. } = front;
-    let knows_format = |answer: &[u8]| survey::format_in(answer) >= TARGET;
-    while current_format(front).await < Some(TARGET) {
-        if front.leads() && all_members_answer(node, config, survey::FORMAT, knows_format).await {
-            let operation = Operation::Update(ReplicatedCommand::Machine(command.clone()));
-            if node.call(operation.into(), 0).await.is_ok() {
-                info!(event = "upgraded", "the database has format {TARGET}");
-                return;
+    let is_raised = || async { Ok::<_, RequestError>(current_format(front).await >= Some(FORMAT)) };
+    let raise = || async {
+        for (format, command) in [(3, Command::Upgrade), (4, Command::SkipAnyVersion)] {
+            if current_format(front).await < Some(format) {
+                let operation = Operation::Update(ReplicatedCommand::Machine(command));
+                node.call(operation.into(), 0).await?;
             }
         }
-        sleep(RETRY_INTERVAL).await;
-    }
+        Ok(())
+    };
+    let attempt = || async {
+        if front.leads() {
+            GATE.attempt(node, config, is_raised, raise()).await
+        } else {
+            is_raised().await
+        }
+    };
+    GATE.repeat(node, attempt).await;
 }
 
 /// Tells the server the format of each member that connects, forever.

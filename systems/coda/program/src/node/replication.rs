@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use coda::Volume;
 use coda::interface::{Command, Query, Refusal, Reply};
-use coda::volume::FORMAT;
 use commands::system::{OverRaft, Replication};
 use node::health::Problem;
 use node::{Config, Handle, Protocol};
@@ -13,7 +12,7 @@ use replica::{Member, Operation, TakeoverReport};
 
 use super::flags::Settings;
 use super::port::{Port, VolumeCall};
-use super::upgrade::{self, Process, Upgrade};
+use super::upgrade::{GATE, Process, Upgrade};
 use crate::wire::NEEDS_UPGRADE;
 
 /// The replicas of the volume.
@@ -67,12 +66,12 @@ impl Replication for Volumes {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        question == upgrade::QUESTION
+        GATE.answer(question).is_some()
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if question == upgrade::QUESTION {
-            return FORMAT.to_string().into();
+        if let Some(format) = GATE.answer(question) {
+            return format;
         }
         OverRaft::<Volume>::answer(question, config, node).await
     }

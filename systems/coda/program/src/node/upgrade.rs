@@ -2,21 +2,16 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::Duration;
 
 use coda::Volume;
 use coda::interface::{Command, Query, Reply};
 use coda::volume::FORMAT;
-use commands::system::{MemberProcess, Ordered, ReplicatedState, all_members_answer};
+use commands::system::{FormatGate, MemberProcess, Ordered, ReplicatedState};
 use node::{Config, Handle};
 use protocols_order::raft::Raft;
 use replica::Operation;
 
-/// The question for the newest format that a node reads. An older node answers with an error.
-pub const QUESTION: &[u8] = b"format?";
-
-/// The pause before a retry.
-const INTERVAL: Duration = Duration::from_secs(1);
+pub const GATE: FormatGate = FormatGate::new(FORMAT);
 
 /// The process of a server.
 pub type Process = MemberProcess<Volume, Raft<Ordered<Volume>>>;
@@ -38,13 +33,8 @@ impl Upgrade {
     ) -> Arc<Upgrade> {
         let upgrade = Arc::new(Upgrade { volume, node, config, is_done: false.into() });
         let own = upgrade.clone();
-        tokio::spawn(node::housekeeping(async move {
-            own.node.ready().await;
-            while own.attempt().await != Ok(true) {
-                tokio::time::sleep(INTERVAL).await;
-            }
-            tracing::info!(event = "format", "the volume has format {FORMAT}");
-        }));
+        let raising = async move { GATE.repeat(&own.node, || own.attempt()).await };
+        tokio::spawn(node::housekeeping(raising));
         upgrade
     }
 
@@ -53,19 +43,15 @@ impl Upgrade {
         if self.is_done.load(Relaxed) {
             return Ok(true);
         }
-        let known = self.volume.execute(Operation::Read(Query::IsUpgraded)).await;
-        if known.map_err(|it| it.to_string())? != Reply::Upgraded(true) {
-            if !all_members_answer(&self.node, &self.config, QUESTION, is_upgraded).await {
-                return Ok(false);
-            }
-            let raised = self.volume.execute(Operation::Update(Command::Upgrade)).await;
-            raised.map_err(|it| it.to_string())?;
-        }
-        self.is_done.store(true, Relaxed);
-        Ok(true)
+        let is_raised = || async {
+            let known = self.volume.execute(Operation::Read(Query::IsUpgraded)).await;
+            known.map(|reply| reply == Reply::Upgraded(true))
+        };
+        let raise =
+            async { self.volume.execute(Operation::Update(Command::Upgrade)).await.map(drop) };
+        let outcome = GATE.attempt(&self.node, &self.config, is_raised, raise).await;
+        let is_done = outcome.map_err(|it| it.to_string())?;
+        self.is_done.fetch_or(is_done, Relaxed);
+        Ok(is_done)
     }
-}
-
-fn is_upgraded(answer: &[u8]) -> bool {
-    serde_json::from_slice(answer).is_ok_and(|format: u64| format >= FORMAT)
 }

@@ -44,7 +44,7 @@ pub use links::GREETING;
 use links::Links;
 pub use reader::Reader;
 pub use uncached::allocate_buffers;
-pub use upgrade::FORMAT_QUESTION;
+pub use upgrade::FORMAT_GATE;
 pub use writer::Writer;
 
 /// The bytes of all writes in flight at one node. Four nodes then fill a chunkserver's buffer.

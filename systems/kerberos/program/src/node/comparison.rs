@@ -21,8 +21,8 @@ use node::request_queue::lock;
 use node::{Config, data_folder};
 use serde::{Deserialize, Serialize};
 
+use super::Node;
 use super::centre::Centre;
-use super::upgrade::Node;
 
 /// The question at the peer port. Its answer repeats it, and adds a digest of the rules. A node
 /// with `--acl-file` then adds [`ACL_MARK`] and the file's text.

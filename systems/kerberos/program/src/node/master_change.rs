@@ -1,6 +1,7 @@
 //! Changes the master key of a realm once every member holds the next one.
 
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use commands::system::all_members_answer;
 use kerberos::MasterKey;
@@ -8,8 +9,8 @@ use kerberos::kdc::Rotation;
 use node::Config;
 use tokio::time::sleep;
 
+use super::Node;
 use super::centre::Centre;
-use super::upgrade::{INTERVAL, Node};
 use crate::secrets::entropy;
 
 /// The beginning of a question at the peer port. The check of a master key follows, and the answer
@@ -17,6 +18,9 @@ use crate::secrets::entropy;
 pub const QUESTION: &[u8] = b"master key?";
 
 const YES: &[u8] = b"yes";
+
+/// The pause before a retry.
+const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The question to which this process answers yes.
 static OWN_QUESTION: OnceLock<Vec<u8>> = OnceLock::new();

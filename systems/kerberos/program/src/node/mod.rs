@@ -12,7 +12,6 @@ mod replication;
 #[cfg(feature = "lab")]
 pub mod simulation;
 mod surroundings;
-mod upgrade;
 mod workload;
 
 use std::io;
@@ -28,7 +27,7 @@ use tokio::net::TcpStream;
 
 use centre::Centre;
 pub use flags::{Kerberos, MASTER_KEY_VARIABLE};
-use replication::Replicas;
+use replication::{Node, Replicas};
 
 use crate::remote::frame;
 use crate::secrets::now;
@@ -92,12 +91,7 @@ impl System for Kerberos {
         Some(console::page(centre.clone(), &self.settings()))
     }
 
-    fn extend_console(
-        &self,
-        content: &mut node::admin::Content,
-        _: &upgrade::Node,
-        centre: &Arc<Centre>,
-    ) {
+    fn extend_console(&self, content: &mut node::admin::Content, _: &Node, centre: &Arc<Centre>) {
         content.durations = Some(centre.durations.clone());
         content.inspect = Some(console::inspection(centre.clone(), &self.settings()));
     }

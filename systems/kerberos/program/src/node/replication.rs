@@ -7,7 +7,8 @@ use std::time::Duration;
 use commands::failure::UNKNOWN;
 use commands::print::print_notice;
 use commands::system::{
-    MemberProcess, Ordered, OverRaft, Replication, answer_member_question, change_members,
+    FormatGate, MemberProcess, Ordered, OverRaft, Replication, answer_member_question,
+    change_members,
 };
 use kerberos::database::{Command, Database, FORMAT, Query, Realm, Reply};
 use kerberos::principal::{Principal, ROOT};
@@ -21,8 +22,10 @@ use tokio::time::{sleep, timeout};
 
 use super::centre::Centre;
 use super::flags::Settings;
-use super::{comparison, master_change, ports, upgrade};
+use super::{comparison, master_change, ports};
 use crate::secrets::entropy;
+
+const GATE: FormatGate = FormatGate::of_byte(FORMAT);
 
 /// The pause before a step of the start is tried again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -34,6 +37,7 @@ pub const CHECKED_MARK: &str = "realm-checked";
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Process = MemberProcess<Database, Raft<Ordered<Database>>>;
+pub type Node = Handle<Process>;
 
 /// The replicas of the database.
 pub struct Replicas(pub Settings);
@@ -75,7 +79,8 @@ impl Replication for Replicas {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        [upgrade::QUESTION, comparison::QUESTION].contains(&question)
+        GATE.answer(question).is_some()
+            || question == comparison::QUESTION
             || question.starts_with(master_change::QUESTION)
     }
 
@@ -88,8 +93,8 @@ impl Replication for Replicas {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if question == upgrade::QUESTION {
-            return vec![FORMAT];
+        if let Some(format) = GATE.answer(question) {
+            return format;
         }
         if question.starts_with(master_change::QUESTION) {
             return master_change::answer(question);
@@ -110,6 +115,17 @@ async fn read_realm(centre: &Centre, found: Command) -> (Realm, Option<Principal
         }
         sleep(RETRY_DELAY).await;
     }
+}
+
+/// Returns once the realm has the newest format.
+async fn upgrade(node: &Handle<Process>, centre: &Centre, config: &Config) {
+    let is_raised = || async {
+        let known = centre.database.execute(Operation::Read(Query::Snapshot(Vec::new()))).await;
+        known.map(|reply| matches!(reply, Reply::Snapshot(realm, _) if realm.format >= FORMAT))
+    };
+    let command = Operation::Update(Command::UpgradeTo(FORMAT));
+    let raise = || async { centre.database.execute(command.clone()).await.map(drop) };
+    GATE.repeat(node, || GATE.attempt(node, config, is_raised, raise())).await;
 }
 
 /// Creates the realm if it is new, and otherwise checks that it is this node's.
@@ -134,7 +150,7 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
         }
         _ = centre.is_founded.set(());
         if known.format < own.format {
-            upgrade::run(&node, &centre.database, &config).await;
+            upgrade(&node, &centre, &config).await;
         }
         if files.next_master.is_some() {
             master_change::run(&node, &centre, &config).await;

@@ -14,18 +14,17 @@ mod simulation;
 mod transport_address;
 #[cfg(unix)]
 mod unix_socket;
-mod upgrade;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use commands::system::{DrillProfile, OverRaft, Replication, SetRecords, System};
+use commands::system::{DrillProfile, FormatGate, OverRaft, Replication, SetRecords, System};
 use node::{Address, Config, Handle, Protocol};
 use procedures::{Arrival, Node, SERVED};
 use replica::joiner::Place;
-use replica::{Member, TakeoverReport};
-use rpc::binder::{Binder, to_universal};
+use replica::{Member, Operation, TakeoverReport};
+use rpc::binder::{Binder, Command, FORMAT, Query, Reply, to_universal};
 use rpc_runtime::{Caller, tasks};
 pub use salvage::salvage;
 use tokio::net::TcpStream;
@@ -39,6 +38,8 @@ pub struct Flags {}
 
 /// Raft, and beside it a socket for UDP.
 pub struct WithDatagrams;
+
+const GATE: FormatGate = FormatGate::new(FORMAT);
 
 type Raft = OverRaft<Binder>;
 type Process = <Raft as Replication>::Process;
@@ -127,7 +128,7 @@ impl Replication for WithDatagrams {
         let state = Raft::default().state(handle.clone(), own, config);
         let node = Arc::new(Node { state, host, listen, locks: changes::Locks::default() });
         tokio::spawn(datagrams::serve(socket, node.clone()));
-        tokio::spawn(node::housekeeping(upgrade::run(node.clone(), handle, config.clone())));
+        tokio::spawn(node::housekeeping(upgrade(node.clone(), handle, config.clone())));
         ipv6_loopback::serve(&node);
         #[cfg(unix)]
         unix_socket::serve(&node);
@@ -135,11 +136,22 @@ impl Replication for WithDatagrams {
     }
 
     async fn answer(question: &[u8], config: &Config, handle: &Handle<Process>) -> Vec<u8> {
-        if question == upgrade::QUESTION {
-            return rpc::binder::FORMAT.to_string().into();
+        if let Some(format) = GATE.answer(question) {
+            return format;
         }
         Raft::answer(question, config, handle).await
     }
+}
+
+/// Returns once the cluster has the newest format.
+async fn upgrade(node: Arc<Node>, handle: Handle<Process>, config: Config) {
+    let is_raised = || async {
+        let known = node.state.execute(Operation::Read(Query::IsUpgraded)).await;
+        known.map(|reply| reply == Reply::Done(true))
+    };
+    let raise =
+        || async { node.state.execute(Operation::Update(Command::Upgrade)).await.map(drop) };
+    GATE.repeat(&handle, || GATE.attempt(&handle, &config, is_raised, raise())).await;
 }
 
 /// Returns the machine of a node with this address. All of loopback is one machine.
