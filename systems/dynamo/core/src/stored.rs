@@ -12,7 +12,7 @@ use served::{Input, Output, Progress, Report, Served};
 
 use crate::key::Partition;
 use crate::node::files::{Job, Outcome};
-use crate::node::{Call, FileMessage, Message, Node, Reply, Timer, announces_probes};
+use crate::node::{Call, FileMessage, Message, Node, Release, Reply, Timer};
 use crate::store::Record;
 
 /// A probe of this partition, which does not exist, asks for the time of day. An earlier program
@@ -147,7 +147,8 @@ impl<D: Disk> Process for StoredNode<D> {
             // A member gets no request before its first heartbeat, and a connection keeps its
             // order. So a node that starts has read the clocks of its first quorum.
             Message::Heartbeat { boot, .. } => {
-                let is_due = announces_probes(*boot) && self.clocks.begin_question(from, out.now());
+                let is_due = Release::of(*boot) == Release::Current
+                    && self.clocks.begin_question(from, out.now());
                 if is_due {
                     out.send(from, Message::Probe { operation: 0, partition: TIME_PROBE, root: 0 });
                 }

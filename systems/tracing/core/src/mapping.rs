@@ -95,20 +95,17 @@ impl Mapping {
         self.phase = match core::mem::replace(&mut self.phase, Phase::Finished) {
             Phase::Calls => {
                 self.is_cut = is_cut;
+                self.has_outdated_collector = all.has_fallback && self.starts != Filter::ANY.starts;
                 self.outlines = outlines;
                 if all.answers.iter().any(|it| it.next.is_some()) && !self.outlines.is_empty() {
                     let traces = self.outlines.iter().map(|outline| outline.trace).collect();
                     Phase::PartsOutside(self.truncate(traces))
-                } else if all.answers.len() > 1 && self.starts != Filter::ANY.starts {
-                    // c1481e86 never mentions such parts. Only its refusal of this reveals it.
-                    Phase::PartsOutside(BTreeSet::new())
                 } else {
                     self.begin_join(&[])
                 }
             }
             Phase::PartsOutside(_) => {
                 self.has_unjoined |= is_cut;
-                self.has_outdated_collector = all.has_fallback;
                 self.begin_join(&outlines)
             }
             Phase::Reports(ids) => {

@@ -11,9 +11,8 @@
 //! question also gathers the [amendments](crate::amendments). For the same reason, a finished span
 //! that was reported without a parent ranks as a root, even if a part names one.
 //!
-//! A collector may have too many amendments to list, or run commit c1481e86 or older. A later part
-//! then stands in for its span, and gives the trace its own time as the rank. The page warns if
-//! that has moved one of its traces.
+//! A collector may have too many amendments to list. A later part then stands in for its span, and
+//! gives the trace its own time as the rank. The page warns if that has moved one of its traces.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -42,11 +41,9 @@ const MAX_SPLITS: usize = 8;
 const UNORDERED: &str = "Too many spans have arrived out of order, so newer traces may be \
     missing. Narrow the search by service or name.";
 const MISPLACED: &str = "Some traces may be on the wrong page, because they are paged by the time \
-    of a late part. A collector has too many parts to examine, or needs an upgrade.";
+    of a late part. A collector has too many parts to examine.";
 const SKIPS_EARLY_PARTS: &str = "A collector has too many parts of Zipkin's spans to examine, so \
     the search misses what only a part has that is dated more than an hour before its range.";
-const OUTDATED: &str = "A collector of an earlier release cannot find the parts of Zipkin's spans \
-    that are dated more than an hour before the time range. Upgrade all collectors.";
 
 /// The [`anchor_key`] of a span.
 type Anchor = (bool, u64);
@@ -97,8 +94,6 @@ struct Flaws {
     is_unordered: bool,
     /// Whether a collector has too many amendments to list them.
     has_too_many_parts: bool,
-    /// Whether a collector is of a release without amendments.
-    has_outdated_collector: bool,
     /// The traces that rank by another time than their anchor's.
     misplaced: BTreeSet<TraceId>,
     /// The traces that were judged by only some of their spans.
@@ -188,13 +183,7 @@ impl Page {
 
     /// Returns a warning for each limit that it has reached.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let Flaws {
-            is_unordered,
-            has_too_many_parts,
-            has_outdated_collector,
-            misplaced,
-            too_large,
-        } = &self.flaws;
+        let Flaws { is_unordered, has_too_many_parts, misplaced, too_large } = &self.flaws;
         let mut warnings = Vec::new();
         if *is_unordered {
             warnings.push(UNORDERED.into());
@@ -204,9 +193,6 @@ impl Page {
         }
         if *has_too_many_parts && self.filter.earliest_part() > 0 {
             warnings.push(SKIPS_EARLY_PARTS.into());
-        }
-        if *has_outdated_collector && self.filter.earliest_part() > 0 {
-            warnings.push(OUTDATED.into());
         }
         if let Some(trace) = too_large.first() {
             let others = match too_large.len() - 1 {
@@ -227,13 +213,8 @@ impl Page {
         for answer in answers {
             match postcard::from_bytes(&answer.bytes) {
                 Ok(Some(own)) => all.append(own),
-                Ok(None) => {
+                Ok(None) | Err(_) => {
                     self.flaws.has_too_many_parts = true;
-                    is_complete = false;
-                }
-                // An earlier release has answered the fallback.
-                Err(_) => {
-                    self.flaws.has_outdated_collector = true;
                     is_complete = false;
                 }
             }

@@ -8,7 +8,8 @@
 //! docs/operations/upgrades.md.
 //!
 //! For a new release, add its commit to `RELEASES` in `release.rs`, copy the last `json.txt`,
-//! append steps for what is new, and run `cargo xtask compat --record COMMIT`.
+//! append steps for what is new, and run `cargo xtask compat --record COMMIT`. Then raise the last
+//! number of the version in `Cargo.toml`. The others stay, because no release breaks a program.
 
 pub mod api;
 mod deployed;

@@ -17,6 +17,7 @@ use dynamo_types::{Dot, VersionVector};
 use model::{NodeId, Out};
 use served::Output;
 
+use super::members::Peer;
 use super::message::{Message, Offer, Page};
 use super::transfers::Outline;
 use super::{Mutant, Node};
@@ -355,7 +356,7 @@ impl Node {
         };
         let Page { ref seen, ref ranges, next, .. } = page;
         let pulled = exchange.pulled.get_or_insert_with(|| seen.clone()).clone();
-        if pulled != *seen && !self.peers.get(&from).is_some_and(|peer| peer.lacks_format_4) {
+        if pulled != *seen && !self.peers.get(&from).is_some_and(Peer::is_outdated) {
             // The other has lost its snapshot. With an earlier program, a pull might never end.
             exchange.forget_pull();
             return self.fetch(from, out);

@@ -200,7 +200,7 @@ impl Node {
 
     /// Returns whether versions get flags. An earlier program would not recognise their tags.
     pub(super) fn writes_flags(&self) -> bool {
-        self.peers.values().all(|peer| !peer.is_outdated)
+        self.peers.values().all(|peer| !peer.is_outdated())
     }
 
     /// Returns whether most founders have answered, and the others seem never to have started.

@@ -69,7 +69,7 @@ impl Node {
     fn may_be_empty(&self, node: NodeId) -> bool {
         match self.peers.get(&node) {
             // An earlier program reports nothing.
-            Some(peer) => peer.knows_probes && peer.copies.is_empty(),
+            Some(peer) => peer.is_current() && peer.copies.is_empty(),
             None => self.copies().next().is_none(),
         }
     }

@@ -23,7 +23,7 @@ use served::{Exit, Output, Peers};
 
 use super::clock::ClockReading;
 use super::message::{Message, Timer};
-use super::{Node, Settings, micros, transfers};
+use super::{Node, Settings, micros};
 use crate::key::Partition;
 use crate::ring::Ring;
 use crate::roster::{Description, MAX_MEMBERS, Member, Roster, Stage};
@@ -35,17 +35,12 @@ pub(super) const START_TICKS: u64 = 10;
 /// The ticks for which a node that has left waits for the last active members to confirm that.
 const FAREWELL_TICKS: u64 = 300;
 
-/// The bit in the number of a start by which a node announces format 3. No earlier one sets it.
-pub(super) const FORMAT_3_BOOT: u64 = 1 << 62;
+/// The high bits of the number of a start, by which a node announces that it is not of release 3.
+/// That release clears the first two, and draws the others at random.
+const ANNOUNCEMENT: u64 = (0b11111 << 24 | 0x5a_c396) << 35;
 
-/// The same for format 4, whose programs also take all pages of a pull from one snapshot.
-pub(super) const FORMAT_4_BOOT: u64 = 1 << 63;
-
-/// With both of those, this bit announces the messages `Probe`, `Probed` and `Copies`.
-pub(super) const PROBES_BOOT: u64 = 1 << 61;
-
-/// With all of those, this bit announces the messages `BesideRival` and `AfterRival`.
-pub(super) const RIVALS_BOOT: u64 = 1 << 60;
+/// The bits of the number of a start that are random.
+const RANDOM_BITS: u64 = (1 << 35) - 1;
 
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -58,25 +53,45 @@ pub(super) struct Peer {
     pub clock: Option<ClockReading>,
     /// Whether it has answered a survey since the last pause or partition.
     pub is_fresh: bool,
-    /// Whether its last heartbeat came from a program of format 1 or 2.
-    pub is_outdated: bool,
-    /// Whether it came from a program of format 1, 2 or 3.
-    pub lacks_format_4: bool,
-    /// Whether it came from a program that announces [`PROBES_BOOT`].
-    pub knows_probes: bool,
-    /// Whether it came from a program that announces [`RIVALS_BOOT`].
-    pub knows_rivals: bool,
-    /// Whether it came from a program that announces transfers, if there was one.
-    pub knows_parts: Option<bool>,
+    /// The program that has sent its last heartbeat, if there was one.
+    pub release: Option<Release>,
     /// The partitions of which it has reported a whole copy during this outage.
     pub copies: Vec<Partition>,
     /// The tick at which it has first said that this node is removed.
     pub has_dismissed_at: Option<u64>,
 }
 
-/// Returns whether the number of a start announces [`PROBES_BOOT`].
-pub(crate) fn announces_probes(boot: u64) -> bool {
-    boot & FORMAT_4_BOOT != 0 && boot & PROBES_BOOT != 0
+impl Peer {
+    /// Returns whether it is known to understand all messages.
+    pub fn is_current(&self) -> bool {
+        self.release == Some(Release::Current)
+    }
+
+    /// Returns whether it is known to run release 3. Before its first heartbeat, it is neither.
+    pub fn is_outdated(&self) -> bool {
+        self.release == Some(Release::Third)
+    }
+}
+
+/// What a member's program understands.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Release {
+    /// It has format 1, and knows no probes, transfers, channels or shorthand in changes.
+    Third,
+    /// It is release 4, or a later one.
+    Current,
+}
+
+impl Release {
+    /// Returns what the number of a start announces.
+    pub fn of(boot: u64) -> Release {
+        if boot & !RANDOM_BITS == ANNOUNCEMENT { Release::Current } else { Release::Third }
+    }
+}
+
+/// Returns a number for this node's start.
+pub(super) fn announce(random: u64) -> u64 {
+    ANNOUNCEMENT | random & RANDOM_BITS
 }
 
 /// Returns the failure detectors of a node.
@@ -133,7 +148,7 @@ impl Node {
         let others = self.peers.keys().copied().filter(|node| *node != to);
         let met = Vec::from_iter(others.filter(|node| self.store.has_met(*node)));
         let understands =
-            self.peers.get(&to).is_some_and(|it| it.boot.is_some() && !it.is_outdated);
+            self.peers.get(&to).is_some_and(|it| it.boot.is_some() && it.is_current());
         if understands && !met.is_empty() {
             out.send(to, Message::Met(met));
         }
@@ -142,6 +157,16 @@ impl Node {
     /// Returns whether requests may go to a node.
     pub(super) fn can_reach(&self, node: NodeId) -> bool {
         node == self.me || self.peers.get(&node).is_some_and(|peer| peer.is_reachable)
+    }
+
+    /// Returns whether a member is known to understand all messages.
+    pub(super) fn runs_current(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(Peer::is_current)
+    }
+
+    /// Returns whether a member is known to run release 3.
+    pub(super) fn runs_outdated(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(Peer::is_outdated)
     }
 
     /// Returns what SWIM says about a node.
@@ -162,11 +187,7 @@ impl Node {
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
         peer.view = Some(view);
-        peer.is_outdated = boot & FORMAT_3_BOOT == 0;
-        peer.lacks_format_4 = boot & FORMAT_4_BOOT == 0;
-        peer.knows_probes = announces_probes(boot);
-        peer.knows_rivals = peer.knows_probes && boot & RIVALS_BOOT != 0;
-        peer.knows_parts = Some(peer.knows_rivals && transfers::is_announced(boot));
+        peer.release = Some(Release::of(boot));
         if has_returned {
             peer.copies.clear();
         }

@@ -83,7 +83,7 @@ use crate::roster::{Description, Roster};
 use crate::store::{Header, Record, Store};
 pub use checks::Mutant;
 pub use interface::{Call, Census, Holding, Overview, Repairs, Reply};
-pub(crate) use members::announces_probes;
+pub(crate) use members::Release;
 pub use message::{Forward, Message, Offer, Page, Timer};
 pub use protocols_detector::Status;
 pub use scripts::{Ending, Engine, Host};

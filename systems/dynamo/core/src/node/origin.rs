@@ -348,8 +348,7 @@ impl Node {
         let list = self.ring.preference(self.partition(place)).iter().copied();
         let list = is_local.then_some(self.me).into_iter().chain(list);
         // A program of format 1 or 2 would take a fence for an unknown command.
-        let is_outdated = |node: &NodeId| self.peers.get(node).is_some_and(|it| it.is_outdated);
-        let mut list = list.filter(|node| attempt.fenced.is_empty() || !is_outdated(node));
+        let mut list = list.filter(|node| attempt.fenced.is_empty() || !self.runs_outdated(*node));
         let Some(node) = list.find(|it| self.can_reach(*it) && !has_refused(*it)) else {
             if failure == Failure::Incomplete && self.ticks - attempt.began < OPERATION_TICKS {
                 return self.postpone(attempt);

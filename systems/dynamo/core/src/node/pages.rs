@@ -52,7 +52,7 @@ impl Node {
         let (to, pull) = (request.by, request.number);
         let message = match snapshot.and_then(|snapshot| self.page(request, snapshot, out)) {
             Some((page, outlines)) if !outlines.is_empty() => {
-                if !self.knows_parts(to) {
+                if !self.runs_current(to) {
                     // The pull is repeated, and a heartbeat has shown the program by then.
                     return;
                 }
@@ -140,7 +140,7 @@ impl Node {
                         break;
                     }
                     let (key, context) = (slot.key.clone(), slot.extra.clone());
-                    if self.is_large(&slot.object) && !self.lacks_parts(to) {
+                    if self.is_large(&slot.object) && !self.runs_outdated(to) {
                         outlines.push(Outline { key, digest: slot.object.digest(), context });
                         bytes += self.settings.page_bytes;
                     } else if is_unsendable(&slot.object) {

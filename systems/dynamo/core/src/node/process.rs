@@ -11,11 +11,10 @@ use served::{Connection, Exit, Input, Output};
 use super::clock::ClockReading;
 use super::files::GREETING;
 use super::interface::{Call, Reply};
-use super::members::{FORMAT_3_BOOT, FORMAT_4_BOOT, PROBES_BOOT, RIVALS_BOOT};
+use super::members::announce;
 use super::message::{Message, Timer};
 use super::pages::Pull;
-use super::publishing::CHANNELS_BOOT;
-use super::{Node, random, transfers};
+use super::{Node, random};
 use crate::channels::Relay;
 use crate::store::Record;
 
@@ -37,8 +36,7 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Self>) {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
-        self.boot = self.last_number | FORMAT_3_BOOT | FORMAT_4_BOOT | PROBES_BOOT | RIVALS_BOOT;
-        self.boot = transfers::announce(self.boot | CHANNELS_BOOT);
+        self.boot = announce(self.last_number);
         self.relay = Relay::new(self.me, self.boot);
         self.save(Record::Format10, out);
         self.start_files();

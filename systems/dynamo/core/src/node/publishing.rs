@@ -10,19 +10,15 @@ use super::interface::Reply;
 use super::message::Message;
 use crate::channels::{Effect, Relay};
 
-/// With the bits of all earlier announcements, this bit in the number of a start announces the
-/// message `Channels`.
-pub(super) const CHANNELS_BOOT: u64 = 1 << 59;
-
 impl Node {
     /// Runs a handler of the relay, and carries out its effects.
     pub(super) fn with_relay(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Relay)) {
         // A suspicion alone closes no subscriber: a session notices by itself what it has lost.
         let peers = self.peers.iter().filter(|(node, peer)| {
-            peer.knows_rivals && (peer.is_reachable || self.relay.has_session(**node))
+            peer.is_current() && (peer.is_reachable || self.relay.has_session(**node))
         });
         let starts = peers.filter_map(|(node, peer)| Some((*node, peer.boot?)));
-        self.relay.follow(starts.filter(|(_, boot)| boot & CHANNELS_BOOT != 0).collect());
+        self.relay.follow(starts.collect());
         run(&mut self.relay);
         for effect in self.relay.take_effects() {
             match effect {

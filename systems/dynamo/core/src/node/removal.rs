@@ -68,7 +68,7 @@ impl Node {
             self.peers.values_mut().for_each(|peer| peer.copies.clear());
         } else if self.ticks.is_multiple_of(REPORT_TICKS) {
             let copies = Vec::from_iter(self.copies());
-            for (node, _) in self.peers.iter().filter(|(_, it)| it.is_reachable && it.knows_probes)
+            for (node, _) in self.peers.iter().filter(|(_, it)| it.is_reachable && it.is_current())
             {
                 out.send_durable(*node, Message::Copies(copies.clone()));
             }
@@ -88,7 +88,7 @@ impl Node {
         let partitions = || self.settings.layout.partitions();
         let mut copies = BTreeSet::from_iter(self.copies());
         for (node, peer) in self.peers.iter().filter(|(_, peer)| peer.is_reachable) {
-            if peer.knows_probes {
+            if peer.is_current() {
                 copies.extend(&peer.copies);
             } else {
                 // An earlier program reports nothing.

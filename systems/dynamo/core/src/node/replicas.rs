@@ -78,7 +78,7 @@ impl Node {
         update: &Arc<Update>,
     ) -> Message {
         if change_bytes(&update.change) <= MAX_CHANGE_PARTS * self.settings.part_bytes
-            && (!update.change.has_shorthand() || self.knows_parts(to))
+            && (!update.change.has_shorthand() || self.runs_current(to))
         {
             return Message::Update { operation, before, after, update: update.clone() };
         }
@@ -168,10 +168,10 @@ impl Node {
         }
         let (object, context) = self.store.get(key);
         if let Some(object) = object.filter(|it| self.is_large(it))
-            && !self.lacks_parts(to)
+            && !self.runs_outdated(to)
         {
             // Before its first heartbeat, nothing says whether the node can read an outline.
-            if self.knows_parts(to) {
+            if self.runs_current(to) {
                 let outline = Outline { key: key.clone(), digest: object.digest(), context };
                 out.send_durable(to, Transfer::Outline(outline).into());
             }

@@ -76,7 +76,7 @@ impl Node {
             self.may_have_missed_rivals(ticks)
                 || (self.has_rival_read(key, ticks) && self.is_first_home(to, key))
         };
-        if !needs_warning(MEMORY_TICKS) || !self.peers.get(&to).is_some_and(|it| it.knows_rivals) {
+        if !needs_warning(MEMORY_TICKS) || !self.runs_current(to) {
             answer
         } else if needs_warning(RIVAL_TICKS) {
             Message::BesideRival(Box::new(answer))

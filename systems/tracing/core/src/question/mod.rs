@@ -25,7 +25,7 @@ pub enum Question {
     /// Asks for the spans of a trace, as an export in [`Answer::bytes`].
     Spans(TraceId),
     /// Asks for at most this many traces with a matching span before a position, in the order of
-    /// arrival. Only collectors of the first release ask this.
+    /// arrival. Only collectors of release 3 ask this.
     Matches(Filter, Position, usize),
     /// Asks for the outlines of these traces.
     Outlines(Vec<TraceId>),
@@ -243,21 +243,12 @@ impl Question {
         scan::answer(self, index, files)
     }
 
-    /// Returns the question for a collector of an earlier release that refuses this one.
+    /// Returns the question for a collector of release 3 that refuses this one.
     pub fn fallback(&self) -> Option<Question> {
         match self {
             Question::Calls(starts) => Some(Question::Recent(*starts)),
-            Question::OperationsOutside(service, _) => Some(Question::Operations(service.clone())),
-            Question::CandidatesAndAmendments(filter, below, limit)
-            | Question::AmendedCandidates(filter, below, limit, _) => {
-                Some(Question::Candidates(filter.clone(), *below, *limit))
-            }
             // It has no question for those parts, so the fallback asks for nothing.
             Question::PartsOutside(..) => Some(Question::Outlines(Vec::new())),
-            Question::Reports(_, ids) => {
-                let traces = BTreeSet::from_iter(ids.iter().map(|(trace, _)| *trace));
-                Some(Question::Traces(traces.into_iter().collect()))
-            }
             _ => None,
         }
     }

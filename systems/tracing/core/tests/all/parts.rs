@@ -24,7 +24,7 @@ const TICK: u64 = 600 * 1_000_000_000;
 
 struct Cluster {
     collectors: [(Store, MemoryFiles); 2],
-    /// Whether the first collector knows only the questions of commit c1481e86.
+    /// Whether the first collector runs release 3, which knows none of the questions of a map.
     is_mixed: bool,
 }
 
@@ -53,16 +53,13 @@ impl Cluster {
     fn ask(&self, question: &Question) -> Answers {
         let mut all = Answers::default();
         for (at, (store, files)) in self.collectors.iter().enumerate() {
-            let is_earlier = self.is_mixed && at == 0;
-            let is_known = !is_earlier || matches!(question, Question::Calls(_));
-            let fallback = if is_known { None } else { question.fallback() };
-            all.has_fallback |= fallback.is_some();
-            let question = fallback.as_ref().unwrap_or(question);
-            let mut answer = question.answer(store.index(), files).unwrap();
-            if is_earlier && matches!(question, Question::Calls(_)) {
-                answer.next = None;
+            let mut asked = Some(question.clone());
+            if self.is_mixed && at == 0 {
+                asked = question.fallback();
+                all.has_fallback |= asked.is_some();
             }
-            all.record(at.to_string(), Ok(answer));
+            let answer = asked.map(|it| it.answer(store.index(), files).unwrap());
+            all.record(at.to_string(), answer.ok_or("unknown question".into()));
         }
         all
     }
@@ -300,31 +297,6 @@ fn a_map_warns_if_it_cannot_join_all_parts() {
 }
 
 #[test]
-fn with_a_collector_of_release_10_each_trace_is_on_one_page_and_a_moved_one_causes_a_warning() {
-    let (spans, mut split) = draw_cluster(&mut Random::new(4));
-    split.is_mixed = true;
-    let whole = Cluster::of_whole(&spans);
-    let mut moved = 0;
-    for bits in 0..32 {
-        let filter = choose_filter(bits);
-        let (expected, _) = whole.search(&filter, 4);
-        let (pages, warnings) = split.search(&filter, 4);
-        if pages != expected {
-            expect_warning(warnings, "on the wrong page");
-            moved += 1;
-        }
-        let [found, expected] = [pages, expected].map(|pages| {
-            let mut traces = pages.concat();
-            traces.sort();
-            traces
-        });
-        assert_eq!(found, expected, "{filter:?}");
-    }
-    assert!(moved > 0);
-    assert_eq!(split.map(Filter::ANY.starts), whole.map(Filter::ANY.starts));
-}
-
-#[test]
 fn the_operations_of_a_service_are_those_of_its_joined_spans() {
     let (spans, cluster) = draw_cluster(&mut Random::new(1));
     for service in ["a", "b", "unknown_service"] {
@@ -353,13 +325,12 @@ fn a_list_of_operations_warns_once_a_collector_has_too_many_traces_to_join() {
 }
 
 #[test]
-fn a_search_or_map_with_a_range_warns_of_a_collector_of_release_10() {
+fn a_map_with_a_range_warns_of_a_collector_of_release_3() {
     let (spans, _) = draw_cluster(&mut Random::new(4));
     let mut cluster = Cluster::of_whole(&spans);
     let starts = (7 * TICK, u64::MAX);
-    let filter = Filter { starts, only_errors: true, ..Filter::ANY };
-    assert!(cluster.map(starts).1.is_empty() && cluster.search(&filter, 4).1.is_empty());
+    assert!(cluster.map(starts).1.is_empty());
     cluster.is_mixed = true;
     expect_warning(cluster.map(starts).1, "Upgrade");
-    expect_warning(cluster.search(&filter, 4).1, "Upgrade");
+    assert!(cluster.map(Filter::ANY.starts).1.is_empty());
 }

@@ -38,7 +38,7 @@ fn read_spans(server: &Server) -> Value {
 }
 
 #[test]
-fn only_a_block_with_marks_has_the_format_that_release_9_refuses() {
+fn only_a_block_with_marks_has_the_format_that_release_3_refuses() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
     let read = || fs::read(folder.path().join(file_name(1))).unwrap();
@@ -58,7 +58,7 @@ fn only_a_block_with_marks_has_the_format_that_release_9_refuses() {
 }
 
 #[test]
-fn a_segment_of_release_9_opens_whole_and_takes_blocks_of_the_new_format() {
+fn a_segment_of_format_1_opens_whole_and_takes_blocks_of_the_new_format() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join(file_name(1));
     fs::write(&file, ZIPKIN_1).unwrap();

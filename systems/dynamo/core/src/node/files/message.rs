@@ -68,7 +68,7 @@ impl Node {
     /// Sends a message if its receiver is known to read it. Otherwise greets that node.
     pub(super) fn send_or_greet(&self, to: NodeId, message: FileMessage, out: &mut Out<Self>) {
         if !self.is_greeted(to) {
-            if self.knows_probes(to) {
+            if self.runs_current(to) {
                 out.send(to, Message::Probe { operation: 0, partition: GREETING, root: 0 });
             }
         } else if matches!(message, FileMessage::Question(_)) {

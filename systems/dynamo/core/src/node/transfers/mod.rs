@@ -37,11 +37,6 @@ pub use message::{Outline, Transfer};
 /// The ticks of silence after which either side gives up.
 const SILENT_TICKS: u64 = 50;
 
-/// The bits in the number of a start by which a node announces transfers and shorthand in changes.
-/// No single bit is left, so an earlier program has this pattern at one in 2^24 starts.
-const PARTS_BOOT: u64 = 0x5a_c396 << 35;
-const PARTS_MASK: u64 = 0xff_ffff << 35;
-
 /// The transfers of a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Transfers {
@@ -56,35 +51,15 @@ impl Transfers {
     }
 }
 
-/// Returns the number of a start with the announcement of transfers.
-pub(super) fn announce(boot: u64) -> u64 {
-    boot & !PARTS_MASK | PARTS_BOOT
-}
-
-/// Returns whether the number of a start has that announcement.
-pub(super) fn is_announced(boot: u64) -> bool {
-    boot & PARTS_MASK == PARTS_BOOT
-}
-
 impl Node {
     /// Returns whether a key travels in parts.
     pub(super) fn is_large(&self, object: &Object) -> bool {
         object.bytes() > self.settings.part_bytes
     }
 
-    /// Returns whether a member is known to run a program that has transfers.
-    pub(super) fn knows_parts(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| peer.knows_parts == Some(true))
-    }
-
-    /// Returns whether a member is known to run an earlier program.
-    pub(super) fn lacks_parts(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| peer.knows_parts == Some(false))
-    }
-
     /// Returns whether no member is known to run an earlier program.
     pub(super) fn allows_large_keys(&self) -> bool {
-        self.peers.values().all(|peer| peer.knows_parts != Some(false))
+        self.peers.values().all(|peer| !peer.is_outdated())
     }
 
     pub(super) fn take_transfer(&mut self, from: NodeId, message: Transfer, out: &mut Out<Self>) {

@@ -103,7 +103,7 @@ impl Node {
     pub(in crate::node) fn needs_transfer(&self, from: NodeId, state: &State) -> bool {
         let (object, own) = self.store.get(&state.key);
         object.is_some_and(|it| self.is_large(it))
-            && self.knows_parts(from)
+            && self.runs_current(from)
             && !own.covers(&state.context)
             && !state.context.covers(&own)
     }
