@@ -51,6 +51,7 @@ pub(super) fn raw_event(line: &str) -> Result<RawLine, String> {
 }
 
 /// Parses a line of a log with dates, in which lines without a date continue the message before.
+#[deprecated = "the readers of whole logs do not need it"]
 pub fn dated_event(line: &str) -> Result<Line, String> {
     raw_dated_event(line).map(RawLine::into_line)
 }

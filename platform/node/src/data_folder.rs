@@ -46,6 +46,7 @@ pub fn set_log_aside(data: &Path, others: &[&str]) -> io::Result<()> {
 ///
 /// # Errors
 /// Fails if the disk does.
+#[deprecated = "no node needs it"]
 pub fn set_aside(data: &Path, kept: &[&str]) -> io::Result<()> {
     move_aside(data, |path| {
         path.is_file() && !kept.iter().chain([&log::LOCK]).any(|name| path.ends_with(name))

@@ -46,6 +46,7 @@ impl Peers {
     }
 
     /// Accepts only peers that use this protocol. Must be called before the first tick.
+    #[deprecated = "a node sets its own protocol"]
     pub fn use_order(&mut self, order: OrderProtocol) {
         self.0.use_engine(order.into());
     }

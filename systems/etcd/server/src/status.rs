@@ -116,6 +116,7 @@ impl Status {
     }
 
     /// Returns whether the other voters would lack a connected majority without this member.
+    #[deprecated = "use `other_started_voters`"]
     pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
         self.connected_members().contains(&node)
             && !self.other_started_voters(node).has_majority(self.connected())

@@ -250,7 +250,7 @@ impl<A: Clone + Ord> Upstream<A> {
         self.balance(avoided, |instance| instance.breaker.admits_from() <= now)
     }
 
-    /// Does the same, but bypasses a breaker if the request would otherwise fail untried.
+    /// Chooses an instance, and bypasses a breaker if the request would otherwise fail untried.
     fn choose_or_bypass(&mut self, avoided: &[u64], now: Moment) -> Option<usize> {
         let admitted = self.choose(avoided, now);
         let fails_fast = self.policy.fail_fast || self.mutant == Some(Mutant::ClosesService);

@@ -53,6 +53,7 @@ impl Services {
     }
 
     /// Returns the lease that a key is bound to.
+    #[deprecated = "no check needs it"]
     pub fn lease_of(&self, key: &str) -> Option<LeaseId> {
         self.locks.keys.get(key)?.lease
     }

@@ -1,4 +1,6 @@
 //! The library `cmsgpack`. Like Redis', it knows neither MessagePack's binary type nor extensions.
+//!
+//! It uses no library, because scripts see Redis' errors and offsets, and each value costs steps.
 
 use mlua::{Error, LuaString, MultiValue, Result, Table, Value};
 

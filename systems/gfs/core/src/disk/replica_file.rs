@@ -310,7 +310,8 @@ impl ReplicaFile {
             return Ok(());
         }
         if first + whole.len() as u64 >= self.length {
-            (self.length, self.tail) = (first + whole.len() as u64, tail);
+            self.length = first + whole.len() as u64;
+            self.tail = tail;
         }
         self.journal = (self.position(first), blocks.len() as u64);
         if self.format.mutant != Some(Mutant::NoJournal) {

@@ -11,7 +11,7 @@ use core::cmp::Reverse;
 use model::NodeId;
 
 use super::Master;
-use super::versions::Offer;
+use super::versions::{NextLease, Offer};
 use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
 use crate::message::{Attempt, Origin, ToChunkserver, Verdict};
@@ -160,7 +160,7 @@ impl Master {
         let sound = self.holders(id, cx).sound;
         kept.retain(|server| sound.contains(server) && !cx.is_draining(*server));
         if kept.len() >= self.wanted(chunk, cx) && !self.is_busy(id) {
-            self.offer(id, Offer::new(Origin::Own(chunk.version), kept, None), cx);
+            self.offer(id, Offer::new(Origin::Own(chunk.version), kept, NextLease::NoLease), cx);
         }
     }
 

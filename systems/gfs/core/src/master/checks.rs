@@ -19,7 +19,7 @@ use model::NodeId;
 
 use super::Master;
 use super::servers::Room;
-use super::versions::Offer;
+use super::versions::{NextLease, Offer};
 use crate::chunk::{ChunkId, Version};
 use crate::effects::{Asker, Context, Effect};
 use crate::message::{
@@ -219,7 +219,10 @@ impl Witness {
             "with the reserve, for which no client has asked"
         );
         let can_write = |node| has_room(&master.servers[&node], offer.room, step.cx);
-        require!(offer.lease.is_none() || servers.iter().copied().all(can_write), "to a full disk");
+        require!(
+            offer.lease == NextLease::NoLease || servers.iter().copied().all(can_write),
+            "to a full disk"
+        );
         if origin == Origin::Empty {
             self.check_placement(master, chunk, offer, step.cx)?;
         } else {
@@ -287,14 +290,14 @@ impl Witness {
             require!(staying >= wanted, "and keeps only {staying} of {wanted} replicas");
             return Ok(());
         }
-        if offer.lease.is_none() && !cx.metadata.table.is_revoked(id) {
+        if offer.lease == NextLease::NoLease && !cx.metadata.table.is_revoked(id) {
             let drops = sound.len() + damaged.len() + silent.len() > offer.servers.len();
             require!(!drops, "and drops replicas before it has verified those that stay");
             return Ok(());
         }
         for node in sound.iter().filter(|it| !offer.includes(**it)) {
             let server = &master.servers[node];
-            let is_full = offer.lease.is_some() && !has_room(server, offer.room, cx);
+            let is_full = offer.lease != NextLease::NoLease && !has_room(server, offer.room, cx);
             require!(is_full || server.shunned > cx.now, "and leaves {node} out");
         }
         let is_known = self.knows(master, source, cx);
@@ -338,7 +341,7 @@ impl Witness {
                 let Offer { servers, lease, .. } = &offered.offer;
                 let is_taken = servers.iter().all(|it| offered.taken.contains(it));
                 require!(
-                    *version == offered.offer.version && *owner == lease.flatten() && is_taken,
+                    *version == offered.offer.version && *owner == lease.owner() && is_taken,
                     "logs c{id} {version} before all chosen replicas have taken it"
                 );
                 self.logging.insert(*id);
@@ -361,7 +364,8 @@ impl Witness {
         let Lease { chunk, version, .. } = *lease;
         let is_logged =
             self.offers.get(&chunk).is_some_and(|Offered { offer, is_logged, .. }| {
-                let is_same = offer.lease == Some(lease.owner) && offer.servers == lease.servers;
+                let is_same = offer.lease == NextLease::granted_to(lease.owner)
+                    && offer.servers == lease.servers;
                 *is_logged && offer.version == version && is_same
             });
         require!(is_logged, "grants c{chunk} {version}, which is not logged or has ended");

@@ -10,7 +10,7 @@ use model::NodeId;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Master;
-use super::versions::Offer;
+use super::versions::{NextLease, Offer};
 use crate::chunk::{ChunkId, Version};
 use crate::disk::Name;
 use crate::effects::Context;
@@ -273,7 +273,7 @@ impl Master {
         if self.needs_new_version(id, chunk, cx) {
             return self.offer(
                 id,
-                Offer::new(Origin::Own(chunk.version), holders.sound.clone(), None),
+                Offer::new(Origin::Own(chunk.version), holders.sound.clone(), NextLease::NoLease),
                 cx,
             );
         }

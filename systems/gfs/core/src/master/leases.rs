@@ -7,7 +7,7 @@ use replica::workers::is_worker;
 
 use super::Master;
 use super::servers::Room;
-use super::versions::Offer;
+use super::versions::{NextLease, Offer};
 use crate::chunk::{ChunkId, Version};
 use crate::effects::Context;
 use crate::message::{Attempt, Holders, LeaseRequest, Origin, Refusal, ToAgent};
@@ -59,7 +59,8 @@ impl Master {
                 Ok((origin, servers)) => {
                     self.offer(
                         id,
-                        Offer::new(origin, servers, Some(request.owner)).filling(room),
+                        Offer::new(origin, servers, NextLease::granted_to(request.owner))
+                            .filling(room),
                         cx,
                     );
                 }
@@ -91,7 +92,7 @@ impl Master {
             } else if let Some(chunk) = table.chunk(id)
                 && let Ok((origin, servers)) = self.choose(id, chunk, None, Room::Ordinary, cx)
             {
-                self.offer(id, Offer::new(origin, servers, None), cx);
+                self.offer(id, Offer::new(origin, servers, NextLease::NoLease), cx);
                 left -= 1;
             }
         }

@@ -18,6 +18,24 @@ use crate::metadata::Command;
 use crate::mutant::Mutant;
 use crate::settings::{Settings, Ticks};
 
+/// The lease that follows a new version.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum NextLease {
+    NoLease,
+    Shared,
+    Owned(Owner),
+}
+
+impl NextLease {
+    pub fn granted_to(owner: Option<Owner>) -> NextLease {
+        owner.map_or(NextLease::Shared, NextLease::Owned)
+    }
+
+    pub fn owner(self) -> Option<Owner> {
+        if let NextLease::Owned(owner) = self { Some(owner) } else { None }
+    }
+}
+
 /// A version that is being offered or logged.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Offer {
@@ -29,14 +47,13 @@ pub(super) struct Offer {
     /// Those that may still have overwrites in flight. A snapshot waits a moment for them, so that
     /// its replicas are alike.
     mutating: Vec<NodeId>,
-    /// The owner in the lease that follows, if one does.
-    pub lease: Option<Option<Owner>>,
+    pub lease: NextLease,
     pub room: Room,
     began: Ticks,
 }
 
 impl Offer {
-    pub fn new(origin: Origin, servers: Vec<NodeId>, lease: Option<Option<Owner>>) -> Offer {
+    pub fn new(origin: Origin, servers: Vec<NodeId>, lease: NextLease) -> Offer {
         let (missing, mutating) = (servers.clone(), Vec::new());
         let room = Room::Ordinary;
         Offer { version: Version::NONE, origin, servers, missing, mutating, lease, room, began: 0 }
@@ -67,7 +84,7 @@ impl Offer {
 
     fn log(&self, chunk: ChunkId, cx: &mut Context<'_>) {
         assert!(self.missing.is_empty(), "All chosen replicas have a version before the log.");
-        let command = Command::Advance(chunk, self.version, self.lease.flatten());
+        let command = Command::Advance(chunk, self.version, self.lease.owner());
         cx.emit(Effect::Propose(Asker::Master(self.version.epoch, chunk), command));
     }
 }
@@ -140,7 +157,8 @@ impl Master {
                     .iter()
                     .for_each(|it| cx.tell(*it, ToChunkserver::UseReserve(chunk, version)));
             }
-            if let Some(owner) = lease {
+            if lease != NextLease::NoLease {
+                let owner = lease.owner();
                 self.leases.insert(chunk, (Lease { chunk, version, owner, servers }, cx.now));
             }
         }

@@ -172,7 +172,7 @@ impl Metadata {
             self.grow(file, start, extent, end);
             stream.length = start + end;
         }
-        self.table.set_stream(file, Some(stream).filter(|_| !closes));
+        self.table.set_stream(file, if closes { None } else { Some(stream) });
         if self.table.length(file) > stream.length {
             self.table.cut(file, stream.length);
         }

@@ -15,6 +15,16 @@ use crate::kdc::kadmin::Connection;
 const DATA: u32 = 0;
 const INIT: u32 = 1;
 
+// The server has its own constants, so that a wrong one fails here.
+const CALL: u32 = 0;
+const RPC_VERSION: u32 = 2;
+const PROGRAM: u32 = 2112;
+const VERSION: u32 = 2;
+const RPCSEC_GSS: u32 = 6;
+const GSS_VERSION: u32 = 1;
+const PRIVACY: u32 = 3;
+const EMPTY_HANDLE: u32 = 0;
+
 /// Both ends of a connection.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Kadmin {
@@ -83,10 +93,11 @@ impl Kadmin {
         }
     }
 
-    /// Returns a call of version 2 of the program 2112, up to its credential, which wants privacy.
+    /// Returns a call of `kadmin` up to its credential, which wants privacy.
     fn header(&self, procedure: u32, kind: u32) -> Vec<u8> {
-        let call = [self.sequence, 0, 2, 2112, 2, procedure];
-        let credential = [6, 20, 1, kind, self.sequence, 3, 0];
+        let call = [self.sequence, CALL, RPC_VERSION, PROGRAM, VERSION, procedure];
+        let body = [GSS_VERSION, kind, self.sequence, PRIVACY, EMPTY_HANDLE];
+        let credential = [RPCSEC_GSS, size_of_val(&body) as u32].into_iter().chain(body);
         call.into_iter().chain(credential).flat_map(u32::to_be_bytes).collect()
     }
 }

@@ -1,4 +1,7 @@
 //! Java's key stores and trust stores. They are converted to PEM, which the ports read.
+//!
+//! Both formats are only read, so their parsers are short, and share their errors and their ASN.1.
+//! All ciphers come from libraries.
 
 mod asn1;
 mod jks;

@@ -327,7 +327,7 @@ impl EtcdService {
         self.tokens.user(auth, token.strip_prefix("Bearer ").unwrap_or(token)).map(Some)
     }
 
-    /// Does the same, but refuses a stranger.
+    /// Returns the caller's identity. Fails if the caller is anonymous.
     fn user(&self, auth: &Auth, caller: &Caller) -> Result<Identity, AuthError> {
         self.identify(auth, caller)?.ok_or(AuthError::UserEmpty)
     }

@@ -110,6 +110,7 @@ impl EtcdService {
     ///
     /// # Errors
     /// Fails unless the user of the token may do everything.
+    #[deprecated = "use the console's route"]
     pub async fn watched_keys(&self, token: Option<&str>) -> Result<Value, Status> {
         let mut headers = HeaderMap::new();
         if let Some(token) = token.and_then(|token| token.parse().ok()) {
@@ -118,7 +119,7 @@ impl EtcdService {
         self.watched_keys_for(&headers).await
     }
 
-    /// Does the same for a request with these headers.
+    /// Returns the keys that clients watch at this node, if the headers authorize that.
     pub(crate) async fn watched_keys_for(&self, headers: &HeaderMap) -> Result<Value, Status> {
         self.check_root(&request(headers))?;
         let list = self.watches.list().await.into_iter();
