@@ -62,21 +62,21 @@ impl FormatGate {
     ///
     /// # Errors
     /// Fails if either does.
-    pub async fn attempt<P: Served, E, R: Future<Output = Result<bool, E>>>(
+    pub async fn attempt<P: Served, E>(
         self,
         node: &Handle<P>,
         config: &Config,
-        is_raised: impl Fn() -> R,
+        is_raised: impl Future<Output = Result<bool, E>>,
         raise: impl Future<Output = Result<(), E>>,
     ) -> Result<bool, E> {
-        if is_raised().await? {
+        if is_raised.await? {
             return Ok(true);
         }
         if !all_members_accept(node, config, self.question, move |it| self.accepts(it)).await {
             return Ok(false);
         }
         raise.await?;
-        is_raised().await
+        Ok(true)
     }
 
     /// Repeats an [attempt](FormatGate::attempt) until the cluster has the newest format.

@@ -44,7 +44,7 @@ pub async fn upgrade(front: &Front) {
     };
     let attempt = || async {
         if front.leads() {
-            GATE.attempt(node, config, is_raised, raise()).await
+            GATE.attempt(node, config, is_raised(), raise()).await
         } else {
             is_raised().await
         }

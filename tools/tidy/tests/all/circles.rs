@@ -76,16 +76,15 @@ fn uses(sources: &[(&str, &str)]) -> Uses {
     let mut origins: BTreeMap<&str, &str> = modules.iter().map(|it| (*it, *it)).collect();
     let mut own_code = Vec::new();
     for statement in root.split(|token| *token == ";") {
-        let Some(start) = statement.iter().position(|token| *token == "use") else {
-            if !statement.contains(&"mod") {
-                own_code.extend(statement);
-            }
-            continue;
-        };
+        let start = statement.iter().position(|token| ["use", "mod"].contains(token));
+        own_code.extend(&statement[..start.unwrap_or(statement.len())]);
+        let Some(start) = start.filter(|start| statement[*start] == "use") else { continue };
         let path = statement[start + 1..].iter();
         let mut path = path.skip_while(|token| ["crate", "self", "::"].contains(token));
         let origin = path.next().copied().unwrap_or_default();
         for name in path {
+            let is_hidden = origin == "{" || *name == "*" && modules.contains(origin);
+            assert!(!is_hidden, "A root names the module of each import: {}", statement.concat());
             origins.entry(name).or_insert(origin);
         }
     }
@@ -142,9 +141,10 @@ fn tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
-/// Returns the modules and imported types that the root's own items name.
+/// Returns the modules and imports that the root's own items name.
 fn names_in_root<'a>(code: &[&'a str], origins: &BTreeMap<&str, &str>) -> Vec<&'a str> {
-    let is_path = |pair: &[&str]| pair[1] == "::" || pair[0].starts_with(char::is_uppercase);
+    let is_path =
+        |pair: &[&str]| ["::", "("].contains(&pair[1]) || pair[0].starts_with(char::is_uppercase);
     let names = code.windows(2).filter(|pair| is_path(pair)).map(|pair| pair[0]);
     names.filter(|name| origins.contains_key(name)).collect()
 }

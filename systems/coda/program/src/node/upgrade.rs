@@ -43,7 +43,7 @@ impl Upgrade {
         if self.is_done.load(Relaxed) {
             return Ok(true);
         }
-        let is_raised = || async {
+        let is_raised = async {
             let known = self.volume.execute(Operation::Read(Query::IsUpgraded)).await;
             known.map(|reply| reply == Reply::Upgraded(true))
         };

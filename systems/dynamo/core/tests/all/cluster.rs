@@ -43,7 +43,7 @@ pub struct Cluster {
     /// The node whose heartbeats are those of a program with format 1.
     pub outdated: Option<NodeId>,
     /// The nodes whose heartbeats are those of a program without transfers.
-    pub without_transfers: Vec<NodeId>,
+    pub of_release_3: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
     pub sent: Vec<Message>,
@@ -89,7 +89,7 @@ impl Cluster {
             lost_direction: None,
             ahead: None,
             outdated: None,
-            without_transfers: Vec::new(),
+            of_release_3: Vec::new(),
             delay: |_| Some(1),
             sent: Vec::new(),
             warnings: Vec::new(),
@@ -270,7 +270,7 @@ impl Cluster {
                 {
                     *boot = 1;
                 }
-                self.hide_transfers(from, to, &mut message);
+                self.hide_release(from, to, &mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
                     && self.lost_direction != Some([from, to])
@@ -299,9 +299,9 @@ impl Cluster {
         assert_eq!(Node::check_at_rest(&Vec::from_iter(&self.nodes)), Ok(()));
     }
 
-    /// Changes the numbers of starts, so that some nodes do not announce transfers.
-    fn hide_transfers(&self, from: NodeId, to: NodeId, message: &mut Message) {
-        let flip = |node| u64::from(self.without_transfers.contains(&node)) << 58;
+    /// Changes the numbers of starts, so that some nodes seem to run release 3.
+    fn hide_release(&self, from: NodeId, to: NodeId, message: &mut Message) {
+        let flip = |node| u64::from(self.of_release_3.contains(&node)) << 58;
         match message {
             Message::Heartbeat { boot, .. } => *boot ^= flip(from),
             Message::Forward(forward) if from != to => {

@@ -116,7 +116,7 @@ fn a_fence_of_an_earlier_outage_refuses_no_addition() {
 fn a_write_is_refused_while_its_key_has_no_room_for_a_fence() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
     let nodes = cluster.preference("k");
-    cluster.without_transfers = nodes.clone();
+    cluster.of_release_3 = nodes.clone();
     cluster.run(200);
     cluster.split(&nodes[..1]);
     let line = format!("set k {}", "x".repeat(17 << 20));

@@ -221,7 +221,7 @@ fn concurrent_appends_leave_whole_siblings() {
 #[test]
 fn beside_an_earlier_release_keys_keep_their_limit_and_changes_their_form() {
     let (mut cluster, homes) = with_set(None);
-    cluster.without_transfers = vec![homes[2]];
+    cluster.of_release_3 = vec![homes[2]];
     cluster.run(CALM);
     assert!(cost(&mut cluster, "set k start") > MEMBERS * 20);
     cost(&mut cluster, "append k x");
@@ -233,11 +233,11 @@ fn beside_an_earlier_release_keys_keep_their_limit_and_changes_their_form() {
 
     let mut cluster = Cluster::new(3, Settings::default(), None);
     let push = format!("rpush k {}", "x".repeat(16 << 20));
-    cluster.without_transfers = vec![homes[2]];
+    cluster.of_release_3 = vec![homes[2]];
     cluster.run(200);
     assert_eq!(cluster.ask(homes[0], ALL, &push), "1");
     assert!(cluster.ask(homes[0], ALL, &push).contains("earlier release"));
-    cluster.without_transfers.clear();
+    cluster.of_release_3.clear();
     cluster.run(CALM);
     assert_eq!(cluster.ask(homes[0], ALL, &push), "2");
 }

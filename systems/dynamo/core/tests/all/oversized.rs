@@ -37,7 +37,7 @@ fn fits(value: &impl Serialize) -> bool {
 /// merged all three parts since.
 fn with_oversized_set() -> (Cluster, NodeId) {
     let mut cluster = Cluster::new(3, Settings::default(), None);
-    cluster.without_transfers = NodeId::first(3).collect();
+    cluster.of_release_3 = NodeId::first(3).collect();
     cluster.run(200);
     cluster.delay = |_| None;
     cluster.run(CALM);

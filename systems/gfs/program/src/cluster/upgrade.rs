@@ -13,7 +13,7 @@ impl FileSystem {
     pub async fn upgrade(self) {
         let is_raised = || async { Ok::<_, Failure>(self.format().await? >= FORMAT) };
         let raise = || async { self.command(Command::UpgradeTo11).await.map(drop) };
-        let attempt = || FORMAT_GATE.attempt(&self.0.node, &self.0.config, is_raised, raise());
+        let attempt = || FORMAT_GATE.attempt(&self.0.node, &self.0.config, is_raised(), raise());
         FORMAT_GATE.repeat(&self.0.node, attempt).await;
     }
 

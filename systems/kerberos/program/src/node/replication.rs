@@ -125,7 +125,7 @@ async fn upgrade(node: &Handle<Process>, centre: &Centre, config: &Config) {
     };
     let command = Operation::Update(Command::UpgradeTo(FORMAT));
     let raise = || async { centre.database.execute(command.clone()).await.map(drop) };
-    GATE.repeat(node, || GATE.attempt(node, config, is_raised, raise())).await;
+    GATE.repeat(node, || GATE.attempt(node, config, is_raised(), raise())).await;
 }
 
 /// Creates the realm if it is new, and otherwise checks that it is this node's.
@@ -150,7 +150,7 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
         }
         _ = centre.is_founded.set(());
         if known.format < own.format {
-            upgrade(&node, &centre, &config).await;
+            node::housekeeping(upgrade(&node, &centre, &config)).await;
         }
         if files.next_master.is_some() {
             master_change::run(&node, &centre, &config).await;

@@ -151,7 +151,7 @@ async fn upgrade(node: Arc<Node>, handle: Handle<Process>, config: Config) {
     };
     let raise =
         || async { node.state.execute(Operation::Update(Command::Upgrade)).await.map(drop) };
-    GATE.repeat(&handle, || GATE.attempt(&handle, &config, is_raised, raise())).await;
+    GATE.repeat(&handle, || GATE.attempt(&handle, &config, is_raised(), raise())).await;
 }
 
 /// Returns the machine of a node with this address. All of loopback is one machine.
