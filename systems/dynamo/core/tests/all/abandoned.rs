@@ -158,7 +158,7 @@ fn a_node_that_resumes_does_not_execute_the_write_of_its_own_client() {
 fn a_node_of_format_1_does_not_coordinate_a_fence() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
     let homes = cluster.preference("k");
-    cluster.outdated = Some(homes[1]);
+    cluster.of_release_3 = vec![homes[1]];
     cluster.paused = Some(homes[0]);
     assert_eq!(cluster.ask(homes[2], USUAL, "sadd k a"), "Err(Unknown)");
     assert!(cluster.stores(homes[1], "k") && cluster.stores(homes[2], "k"));

@@ -40,9 +40,7 @@ pub struct Cluster {
     pub lost_direction: Option<[NodeId; 2]>,
     /// The node whose time of day is a minute ahead.
     pub ahead: Option<NodeId>,
-    /// The node whose heartbeats are those of a program with format 1.
-    pub outdated: Option<NodeId>,
-    /// The nodes whose heartbeats are those of a program without transfers.
+    /// The nodes whose heartbeats are those of release 3.
     pub of_release_3: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
@@ -88,7 +86,6 @@ impl Cluster {
             broken_link: None,
             lost_direction: None,
             ahead: None,
-            outdated: None,
             of_release_3: Vec::new(),
             delay: |_| Some(1),
             sent: Vec::new(),
@@ -265,11 +262,6 @@ impl Cluster {
             self.now += 1;
             while let Some(due) = self.in_flight.first_entry().filter(|it| it.key().0 <= self.now) {
                 let (time, (from, to, mut message)) = due.remove_entry();
-                if self.outdated == Some(from)
-                    && let Message::Heartbeat { boot, .. } = &mut message
-                {
-                    *boot = 1;
-                }
                 self.hide_release(from, to, &mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])

@@ -114,9 +114,10 @@ fn a_fence_of_an_earlier_outage_refuses_no_addition() {
 
 #[test]
 fn a_write_is_refused_while_its_key_has_no_room_for_a_fence() {
-    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let mut cluster = Cluster::new(4, Settings::default(), None);
     let nodes = cluster.preference("k");
-    cluster.of_release_3 = nodes.clone();
+    // While any member runs that release, a key is limited to what one message holds.
+    cluster.of_release_3 = vec![nodes[3]];
     cluster.run(200);
     cluster.split(&nodes[..1]);
     let line = format!("set k {}", "x".repeat(17 << 20));

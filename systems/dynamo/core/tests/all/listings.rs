@@ -60,7 +60,7 @@ fn a_listing_does_not_wait_for_writes_that_keep_arriving() {
 fn a_node_of_an_earlier_program_gets_no_message_that_it_cannot_read() {
     let mut cluster = Cluster::new(2, Settings::default(), None);
     let homes = cluster.preference("k");
-    cluster.outdated = Some(homes[1]);
+    cluster.of_release_3 = vec![homes[1]];
     cluster.run(CALM);
     assert_eq!(count(&mut cluster, homes[0], Quorum::Strict), Ok(Answer::Count(0)));
     assert!(!cluster.sent.iter().any(|it| it.to_string().starts_with("Probe")));
