@@ -1,6 +1,8 @@
 //! The parts of the commands `up`, `top`, `bench` and `chaos` that are the same for every system.
 
 pub mod bench;
+#[cfg(feature = "served-system")]
+pub mod beside;
 #[cfg(feature = "lab")]
 pub mod chaos;
 pub mod cluster_file;

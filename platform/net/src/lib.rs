@@ -16,6 +16,8 @@ mod limited_port;
 mod linger;
 mod reloading;
 #[cfg(feature = "http")]
+pub mod socket_owner;
+#[cfg(feature = "http")]
 pub mod tls;
 #[cfg(feature = "http")]
 pub mod token;

@@ -26,7 +26,7 @@ pub const CORES: &[Core] = &[
     whole("mesh", &["systems/mesh/core"]),
     whole("nfs", &["systems/nfs/core"]),
     whole("percolator", &["systems/percolator/core"]),
-    whole("rpc", &["systems/rpc/core"]),
+    whole("rpc", &["systems/rpc/core", "platform/onc"]),
     Core { name: "sidecar", system: "mesh", crates: &["systems/mesh/policy"] },
     whole("spanner", &["systems/spanner/core", "platform/groups"]),
     Core {

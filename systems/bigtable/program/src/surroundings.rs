@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use children::PORTS_PER_NODE;
+use commands::cluster::beside::faults::Services;
+use commands::cluster::beside::{self, NODES, addresses};
 use commands::failure::Failure;
 use commands::installed;
 use commands::system::Surroundings;
-use gfs_beside::faults::Services;
-use gfs_beside::{NODES, addresses};
 
 use crate::flags::Bigtable;
 
@@ -61,7 +61,7 @@ pub fn create(flags: &Bigtable, data: &Path, port: Option<u16>) -> Result<Surrou
     }
     let start = |(service, program): &(&Service, PathBuf)| {
         let folder = data.join(service.flag);
-        let started = gfs_beside::start(service.title, program, &folder, port + service.offset);
+        let started = beside::start(service.title, program, &folder, port + service.offset);
         started.map_err(|why| service.fail(&why))
     };
     let processes: Vec<_> = thread::scope(|scope| {

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bigtable::database::Identity;
 use bigtable::{Description, Node, Settings};
+use commands::cluster::beside::faults;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, KeyRecords, Logins, Replication, Surroundings, System};
-use gfs_beside::faults;
 use model::Random;
 use node::admin::{Content, Page};
 use node::peers::Question;

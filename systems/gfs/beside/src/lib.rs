@@ -1,11 +1,9 @@
-//! What the programs that stand on GFS share: the flags with which they reach it, and the way in
-//! which `up` and `chaos` start it beside their own nodes.
+//! The parts of GFS's client that need a program around it: its flags, and its health probe.
 
-pub mod faults;
 mod flags;
-mod start;
 mod watch;
 
+// These paths are released.
+pub use commands::cluster::beside::{NODES, addresses, faults, start, start_with};
 pub use flags::{GfsAccount, GfsFlags, address};
-pub use start::{NODES, addresses, start, start_with};
 pub use watch::{FULL, watch};

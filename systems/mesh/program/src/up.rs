@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 
 use children::{PORTS_PER_NODE, Process};
 use clap::Args;
+use commands::cluster::beside;
 use commands::cluster::up::{Cluster, UpFlags};
 use commands::cluster::{cluster_file, supervisor};
 use commands::failure::Failure;
@@ -72,7 +73,7 @@ impl Up {
         self.export.pass_down();
         let started = program.map(|program| self.start_store(&program)).transpose()?;
         let store = match started {
-            Some(_) => gfs_beside::addresses(self.port(STORE)),
+            Some(_) => beside::addresses(self.port(STORE)),
             None => self.store.iter().map(ToString::to_string).collect(),
         };
         for node in 0..flags.nodes {
@@ -112,14 +113,14 @@ impl Up {
         let flags: &[&str] =
             if RETENTION_VARIABLES.iter().any(is_set) { &[] } else { &[RETENTION] };
         let data = self.cluster.data.join("store");
-        gfs_beside::start_with("etcd", program, &data, self.port(STORE), flags)
+        beside::start_with("etcd", program, &data, self.port(STORE), flags)
             .map_err(|why| Failure::new(format!("cannot start etcd: {why}")))
     }
 
     fn check_ports(&self) -> Result<(), Failure> {
         let flags = &self.cluster;
         flags.check_ports()?;
-        let count = PORTS_PER_NODE * gfs_beside::NODES;
+        let count = PORTS_PER_NODE * beside::NODES;
         if flags.base_port == 0 || flags.base_port.checked_add(STORE + count).is_none() {
             return Err(Failure::new("choose a --base-port from 1 to 65499"));
         }

@@ -13,11 +13,10 @@ use bytes::Bytes;
 use nfs::wire::nlm::{NLM_PROGRAM, NSM_PROGRAM, NSM_V1};
 use nfs::wire::{TCP, UDP};
 use node::LimitedPort;
-use rpc::binder::{PROGRAM, from_universal, to_universal};
-use rpc_runtime::binder::network;
 use rpc_runtime::binder::wire::{
     Binding, BindingItem, Mapping, MappingItem, PortMapperCall, RpcbindCall, port_mapper, rpcbind,
 };
+use rpc_runtime::binder::{PROGRAM, from_universal, network, to_universal};
 use rpc_runtime::{
     CallError, Caller, Listener, Refusal, Semantics, Server, Service, Transport, tasks,
 };

@@ -5,11 +5,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use commands::cluster::beside;
+use commands::cluster::beside::faults::Services;
 use commands::failure::Failure;
 use commands::installed;
 use commands::service::ports;
 use commands::system::{Surroundings, System};
-use gfs_beside::faults::Services;
 use nfs::names;
 
 use crate::flags::Nfs;
@@ -37,7 +38,7 @@ pub fn create(flags: &Nfs, data: &Path, port: Option<u16>) -> Result<Surrounding
     let program = program.ok_or_else(|| fail(&installed::describe_missing("synod-gfs")))?;
     let (first, guard): (u16, Box<dyn Any>) = match port.map(gfs_port) {
         Some(first) => {
-            let process = gfs_beside::start("GFS", &program, &data.join("gfs"), first);
+            let process = beside::start("GFS", &program, &data.join("gfs"), first);
             (first, Box::new(process.map_err(|why| fail(&why))?))
         }
         None => {
@@ -46,7 +47,7 @@ pub fn create(flags: &Nfs, data: &Path, port: Option<u16>) -> Result<Surrounding
             (first.map_err(|why| fail(&why))?, Box::new(services))
         }
     };
-    let flags = vec![format!("--gfs={}", gfs_beside::addresses(first).join(","))];
+    let flags = vec![format!("--gfs={}", beside::addresses(first).join(","))];
     Ok(Surroundings { flags, guard: Some(guard) })
 }
 

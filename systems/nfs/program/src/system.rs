@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use commands::cluster::beside::faults;
 use commands::drill::Procedure;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, Replication, SetRecords, Surroundings, System};
-use gfs_beside::faults;
 use model::Random;
 use node::admin::{Content, Page};
 use node::health::Problem;

@@ -6,6 +6,7 @@
 
 use core::fmt::{self, Display};
 
+use onc::xdr;
 use serde::{Deserialize, Serialize};
 
 use crate::Mutant;

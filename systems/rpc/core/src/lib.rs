@@ -19,9 +19,8 @@ pub mod binder;
 pub mod client;
 #[cfg(feature = "lab")]
 pub mod lab;
-pub mod message;
 mod mutant;
-pub mod record;
 pub mod server;
 
 pub use mutant::Mutant;
+pub use onc::{message, record};

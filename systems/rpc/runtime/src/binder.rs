@@ -6,7 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use net::Backoff;
-use rpc::binder::{ONLY_THIS_ADDRESS, from_universal, to_universal};
+use rpc::binder::ONLY_THIS_ADDRESS;
+pub use rpc::binder::{PROGRAM, from_universal, to_universal};
 use wire::{Binding, rpcbind};
 
 use crate::{CallError, Cause, Client, Listener, Refusal, Semantics, Server, Transport};

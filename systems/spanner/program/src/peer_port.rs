@@ -16,7 +16,7 @@ pub async fn admit(
     reaches_rows: bool,
     database: &Database,
 ) -> Option<Question> {
-    let is_from_owner = || question.addresses().and_then(socket_owner::is_root_or_self);
+    let is_from_owner = || question.addresses().and_then(net::socket_owner::is_root_or_self);
     if question.has_credential() || is_from_owner().unwrap_or(false) {
         return Some(question);
     }

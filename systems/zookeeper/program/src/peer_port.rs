@@ -59,7 +59,7 @@ pub fn check(question: &Question, Front { flags, config, node, .. }: &Front) -> 
     if !cfg!(target_os = "linux") {
         return Verdict::Admit;
     }
-    match question.addresses().and_then(socket_owner::is_root_or_self) {
+    match question.addresses().and_then(net::socket_owner::is_root_or_self) {
         Ok(true) => Verdict::Admit,
         Ok(false) => Verdict::Refuse(REFUSAL.into()),
         Err(error) => {

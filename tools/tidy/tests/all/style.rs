@@ -42,7 +42,7 @@ const PURE: &[&str] = &[
     "platform/groups/",
     "systems/bigtable/rows/",
     "systems/bigtable/core/",
-    "systems/rpc/xdr/",
+    "platform/onc/",
     "systems/rpc/core/",
     "systems/nfs/core/",
     "systems/coda/core/",

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf, absolute};
 use std::sync::OnceLock;
 
 use children::PORTS_PER_NODE;
+use commands::cluster::beside;
 use commands::failure::Failure;
 use commands::system::Surroundings;
 use commands::{file, installed};
@@ -50,11 +51,10 @@ pub fn create(flags: &Coda, data: &Path, port: Option<u16>) -> Result<Surroundin
         }
         let program = installed::system("gfs")
             .ok_or_else(|| fail(installed::describe_missing("synod-gfs")))?;
-        let first =
-            port.map_or_else(|| children::free_ports(gfs_beside::NODES), |it| it + GFS_OFFSET);
-        let process = gfs_beside::start("GFS", &program, &data.join("gfs"), first).map_err(fail)?;
+        let first = port.map_or_else(|| children::free_ports(beside::NODES), |it| it + GFS_OFFSET);
+        let process = beside::start("GFS", &program, &data.join("gfs"), first).map_err(fail)?;
         around.guard = Some(Box::new(process));
-        around.flags.push(format!("--gfs={}", gfs_beside::addresses(first).join(",")));
+        around.flags.push(format!("--gfs={}", beside::addresses(first).join(",")));
     }
     let cluster = std::fs::read(data.join("cluster.json")).unwrap_or_default();
     let cluster = serde_json::from_slice::<serde_json::Value>(&cluster).unwrap_or_default();

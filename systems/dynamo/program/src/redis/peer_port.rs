@@ -23,7 +23,7 @@ const UNKNOWN_USERS: &str = "it cannot read the users of its cluster yet. Try ag
 pub fn depends_on_users(question: &Question) -> bool {
     let is_inquiry = serde_json::from_slice::<Inquiry>(&question.bytes).is_ok();
     let changes_members = is_inquiry && !only_reads_members(&question.bytes);
-    let is_from_owner = || question.addresses().and_then(socket_owner::is_root_or_self);
+    let is_from_owner = || question.addresses().and_then(net::socket_owner::is_root_or_self);
     changes_members && !question.has_credential() && !is_from_owner().unwrap_or(false)
 }
 

@@ -4,8 +4,8 @@ use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use gss::{Context, Initiator, Principal};
-use rpc::message::Reply;
-use xdr::{Decoder, Encoder, Xdr};
+use onc::message::Reply;
+use onc::xdr::{Decoder, Encoder, Xdr};
 
 use super::realm::{self, ADDRESS, Centre, REALM, START};
 use crate::client::Credential;

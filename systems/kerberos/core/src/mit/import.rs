@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use xdr::{Decoder, Error};
+use onc::xdr::{Decoder, Error};
 
 use super::lines::{self, PolicyLine, PrincipalLine, SealedKey};
 use super::{

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kerberos::kdc::MAX_REQUEST;
 use kerberos::kdc::kadmin::Connection;
-use rpc::record::{self, Reader};
+use onc::record::{self, Reader};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::timeout;
 

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Arc, OnceLock};
 
+use commands::cluster::beside;
 use commands::failure::Failure;
 use commands::print::print_notice;
 use commands::service::ports;
@@ -64,9 +65,9 @@ pub fn create(flags: &MapReduce, data: &Path, port: Option<u16>) -> Result<Surro
         (Some(port), Some(program)) => {
             let beside = port + GFS_OFFSET;
             let first = if port == PORT { ports::choose("GFS", GFS_PORT, beside) } else { beside };
-            let started = gfs_beside::start("GFS", &program, &data.join("gfs"), first);
+            let started = beside::start("GFS", &program, &data.join("gfs"), first);
             around.guard = Some(Box::new(started.map_err(explain)?));
-            let addresses = gfs_beside::addresses(first);
+            let addresses = beside::addresses(first);
             around.flags.extend(addresses.iter().map(|address| format!("--gfs={address}")));
             gfs = addresses.into_iter().next();
         }

@@ -81,7 +81,7 @@ async fn update(state: &ReplicatedState<Binder>, command: Command) -> Result<boo
 /// Returns the user who owns the caller's socket. A credential would only be a claim.
 fn find_user(caller: &Caller, mut reached: SocketAddr) -> Option<u32> {
     if caller.transport == Transport::Tcp {
-        return socket_owner::find(caller.address, reached).ok().flatten();
+        return net::socket_owner::find(caller.address, reached).ok().flatten();
     }
     if reached.ip().is_unspecified() {
         reached.set_ip(match caller.address.ip().to_canonical() {
@@ -89,5 +89,5 @@ fn find_user(caller: &Caller, mut reached: SocketAddr) -> Option<u32> {
             loopback @ IpAddr::V6(_) => loopback,
         });
     }
-    socket_owner::find_udp(caller.address, reached)
+    net::socket_owner::find_udp(caller.address, reached)
 }

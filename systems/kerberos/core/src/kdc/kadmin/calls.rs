@@ -5,8 +5,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use rpc::message::Refusal;
-use xdr::{Decoder, Error};
+use onc::message::Refusal;
+use onc::xdr::{Decoder, Error};
 
 use super::glob::MAX_PATTERN;
 use crate::account::Modification;

@@ -18,8 +18,8 @@ use core::net::IpAddr;
 use bytes::Bytes;
 use gss::keytab::Entry;
 use gss::{Acceptor, Refusal, code};
+use onc::message::{AuthError, Refusal as RpcRefusal};
 use replica::Operation;
-use rpc::message::{AuthError, Refusal as RpcRefusal};
 
 use super::transaction::{Progress, Transaction};
 use super::{Input, Kdc, Step, authorization, get, out_of_order, principals, unknown_service};

@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use gss::Context;
-use rpc::message::{AuthError, Refusal, Reply};
-use xdr::{Decoder, Error};
+use onc::message::{AuthError, Refusal, Reply};
+use onc::xdr::{Decoder, Error};
 
 const CALL: u32 = 0;
 const REPLY: u32 = 1;

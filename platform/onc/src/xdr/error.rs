@@ -14,7 +14,7 @@ pub enum Error {
     WrongLength { length: usize, expected: u32 },
     /// The enum or union `of` has no such case, or its default holds a value that has a case.
     NoSuchCase { of: &'static str, value: i64 },
-    /// Values are nested deeper than [`MAX_DEPTH`](crate::MAX_DEPTH).
+    /// Values are nested deeper than [`MAX_DEPTH`](super::MAX_DEPTH).
     TooDeep,
 }
 
@@ -29,7 +29,7 @@ impl Display for Error {
                 write!(f, "a value has the length {length}, but its type demands {expected}")
             }
             Error::NoSuchCase { of, value } => write!(f, "{value} is not a valid case of {of}"),
-            Error::TooDeep => write!(f, "values are nested deeper than {}", crate::MAX_DEPTH),
+            Error::TooDeep => write!(f, "values are nested deeper than {}", super::MAX_DEPTH),
         }
     }
 }

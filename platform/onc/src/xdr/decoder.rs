@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::{Error, Xdr, padding};
+use super::{Error, Xdr, padding};
 
 /// The depth to which pointers and arrays may be nested. A linked list counts once, however long it
 /// is. At 10 KiB of stack for a level, half of a thread's 2 MiB remains.

@@ -1,11 +1,13 @@
-//! Starts the cluster of another system on this machine.
+//! Starts the cluster of another system on this machine, for a system that stands on it.
+
+pub mod faults;
 
 use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use crate::print::print_notice;
 use children::{Output, PORTS_PER_NODE, Process};
-use commands::print::print_notice;
 use serde_json::Value;
 
 /// The number of its nodes.
@@ -43,7 +45,7 @@ pub fn start_with(
     let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
     arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
     arguments.extend(flags.iter().map(ToString::to_string));
-    arguments.extend_from_slice(commands::service::export::inherited());
+    arguments.extend_from_slice(crate::service::export::inherited());
     let (sender, outcome) = mpsc::channel();
     let process = Process::spawn(program, &arguments, move |output| match output {
         Output::Line(line) => {

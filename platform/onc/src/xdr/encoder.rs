@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::{Error, MAX_DEPTH, Xdr, padding};
+use super::{Error, MAX_DEPTH, Xdr, padding};
 
 /// The size in bytes from which opaque data is not copied. Below it, a copy costs less than another
 /// piece in a vectored write.

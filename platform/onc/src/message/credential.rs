@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
+use crate::xdr::{Decoder, Encoded, Encoder, Error, Text, Xdr};
 use serde::{Deserialize, Serialize};
-use xdr::{Decoder, Encoder, Error, Text, Xdr};
 
 use super::{AuthError, MAX_AUTH};
 
@@ -88,7 +88,7 @@ pub(super) fn encode(
     output: &mut Encoder,
 ) -> Result<(), Error> {
     let (flavour, body) = match credential {
-        Credential::None => (AUTH_NONE, xdr::Encoded::default()),
+        Credential::None => (AUTH_NONE, Encoded::default()),
         Credential::Sys(AuthSys { stamp, machine, uid, gid, gids }) => {
             let mut body = Encoder::default();
             stamp.encode(&mut body);
