@@ -6,16 +6,15 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use grpc::client::{self, Responses, Stream};
+use grpc::{Code, frame};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::{http1, http2};
-use hyper::header::{CONTENT_TYPE, HOST, TE};
-use hyper::{HeaderMap, Request, Uri};
-use hyper_util::rt::{TokioExecutor, TokioIo};
-use tokio::io::{AsyncRead, AsyncWrite};
+use hyper::client::conn::http1;
+use hyper::header::{CONTENT_TYPE, HOST};
+use hyper::{HeaderMap, Request, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::pki_types::ServerName;
 
 use crate::otlp;
 
@@ -31,18 +30,19 @@ const MAX_RESPONSE: usize = 64 << 10;
 /// The statuses of HTTP after which OTLP allows a retry.
 const HTTP_RETRIES: [u16; 4] = [429, 502, 503, 504];
 
-/// Those of gRPC: cancelled, deadline exceeded, aborted, out of range, unavailable and data loss.
-const GRPC_RETRIES: [&str; 6] = ["1", "4", "10", "11", "14", "15"];
+/// Those of gRPC.
+const GRPC_RETRIES: [Code; 6] = {
+    use Code::*;
+    [Cancelled, DeadlineExceeded, Aborted, OutOfRange, Unavailable, DataLoss]
+};
 
 type Failure = Box<dyn Error + Send + Sync>;
 
+/// The result of a request. It is an error only if another attempt may succeed.
+type Outcome = Result<Option<Rejection>, Failure>;
+
 /// Returns the settings of TLS for the next connection, so certificates can change.
 pub(crate) type TlsSource = Box<dyn Fn() -> Arc<ClientConfig> + Send>;
-
-/// A connection with or without TLS.
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// The spans of a request that a collector will never take.
 pub(crate) struct Rejection {
@@ -110,56 +110,55 @@ impl Endpoint {
     }
 
     /// Sends one request on a connection of its own, which is cheap at a few requests a second.
-    /// Fails only if another attempt may succeed.
     pub(crate) async fn post(
         &self,
         message: &[u8],
         headers: &HeaderMap,
         tls: Option<&TlsSource>,
-    ) -> Result<Option<Rejection>, Failure> {
-        let stream = TokioIo::new(self.connect(tls).await?);
-        let mut request = Request::builder().method("POST");
+    ) -> Outcome {
+        let stream = self.connect(tls).await?;
+        if self.is_grpc {
+            return self.call(stream, message, headers).await;
+        }
+        let mut request = Request::post(&self.path);
         for (name, value) in headers {
             request = request.header(name, value);
         }
-        let (head, body) = if self.is_grpc {
-            let framed = [&[0][..], &(message.len() as u32).to_be_bytes(), message].concat();
-            let scheme = if self.has_tls { "https" } else { "http" };
-            let request = request.uri(format!("{scheme}://{}{}", self.address, self.path));
-            let request = request.header(CONTENT_TYPE, "application/grpc").header(TE, "trailers");
-            let (mut sender, connection) = http2::handshake(TokioExecutor::new(), stream).await?;
-            tokio::spawn(connection);
-            sender.send_request(request.body(Full::new(Bytes::from(framed)))?).await?.into_parts()
-        } else {
-            let request = request.uri(&self.path).header(HOST, &self.address);
-            let request = request.header(CONTENT_TYPE, "application/x-protobuf");
-            let (mut sender, connection) = http1::handshake(stream).await?;
-            tokio::spawn(connection);
-            let body = Full::new(Bytes::copy_from_slice(message));
-            sender.send_request(request.body(body)?).await?.into_parts()
-        };
-        let refuse = |why: String, may_retry: bool| match may_retry {
-            true => Err(why.into()),
-            false => Ok(Some(Rejection { count: None, why })),
-        };
+        let request = request.header(HOST, &self.address);
+        let request = request.header(CONTENT_TYPE, "application/x-protobuf");
+        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        tokio::spawn(connection);
+        let request = request.body(Full::new(Bytes::copy_from_slice(message)))?;
+        let (head, body) = sender.send_request(request).await?.into_parts();
         if !head.status.is_success() {
-            let may_retry = HTTP_RETRIES.contains(&head.status.as_u16());
-            return refuse(format!("it has answered {}", head.status), may_retry);
+            return judge_http(head.status);
         }
-        let body = Limited::new(body, MAX_RESPONSE).collect().await?;
-        match body.trailers().unwrap_or(&head.headers).get("grpc-status") {
-            Some(status) if status != "0" => {
-                let may_retry = GRPC_RETRIES.iter().any(|it| status == it);
-                refuse(format!("it has answered with gRPC's status {status:?}"), may_retry)
+        Ok(partial_success(&Limited::new(body, MAX_RESPONSE).collect().await?.to_bytes()))
+    }
+
+    /// Sends one request over gRPC.
+    async fn call(&self, stream: Box<dyn Stream>, message: &[u8], headers: &HeaderMap) -> Outcome {
+        let scheme = if self.has_tls { "https" } else { "http" };
+        let mut head = client::head(format!("{scheme}://{}{}", self.address, self.path).parse()?);
+        for (name, value) in headers {
+            head.headers_mut().append(name, value.clone());
+        }
+        let (sender, driver) = client::open(stream, &h2::client::Builder::new(), None).await?;
+        tokio::spawn(driver);
+        let (response, _) = client::send(sender, head, frame::of(message).into(), true).await?;
+        let responses = Responses::begin(response).await?;
+        if !responses.status.is_success() {
+            return judge_http(responses.status);
+        }
+        match responses.only(MAX_RESPONSE).await {
+            Ok(message) => Ok(partial_success(&message.unwrap_or_default())),
+            Err(grpc::Error::Status(code, _)) => {
+                let why = format!("it has answered with gRPC's status \"{}\"", code as u8);
+                refuse(why, GRPC_RETRIES.contains(&code))
             }
-            None if self.is_grpc => Err("it has answered without a status of gRPC".into()),
-            _ => {
-                let (body, prefix) = (body.to_bytes(), if self.is_grpc { 5 } else { 0 });
-                Ok(body.get(prefix..).and_then(otlp::rejected).map(|(count, reason)| {
-                    let why = format!("it has rejected {count} of them with {reason:?}");
-                    Rejection { count: Some(count), why }
-                }))
-            }
+            Err(grpc::Error::NoStatus(_)) => Err("it has answered without a status of gRPC".into()),
+            Err(grpc::Error::Transport(error)) => Err(error.into()),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -171,9 +170,21 @@ impl Endpoint {
         }
         let config = tls.expect("An export with TLS does not start without its settings.")();
         let (host, _) = self.address.rsplit_once(':').expect("An address has a port.");
-        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string())?;
-        let protocol = if self.is_grpc { "h2" } else { "http/1.1" };
-        let connector = TlsConnector::from(config);
-        Ok(Box::new(connector.with_alpn(vec![protocol.into()]).connect(name, stream).await?))
+        let protocol = if self.is_grpc { client::HTTP2 } else { "http/1.1" };
+        Ok(client::secure(Box::new(stream), config.into(), host, protocol).await?)
     }
+}
+
+fn judge_http(status: StatusCode) -> Outcome {
+    refuse(format!("it has answered {status}"), HTTP_RETRIES.contains(&status.as_u16()))
+}
+
+fn refuse(why: String, may_retry: bool) -> Outcome {
+    if may_retry { Err(why.into()) } else { Ok(Some(Rejection { count: None, why })) }
+}
+
+fn partial_success(response: &[u8]) -> Option<Rejection> {
+    let (count, reason) = otlp::rejected(response)?;
+    let why = format!("it has rejected {count} of them with {reason:?}");
+    Some(Rejection { count: Some(count), why })
 }

@@ -5,13 +5,11 @@
 //!
 //! Invariant: an unknown outcome is a distinct error.
 
-mod budget;
 mod client;
-mod grpc;
 mod memory;
 mod messages;
 mod server;
-mod socket;
+mod transport;
 mod wire;
 
 pub use client::{Client, ClientOptions};

@@ -1,13 +1,12 @@
-//! The wire format of protobuf.
-//!
-//! Messages are read straight into the types of `bigtable-rows`. Generated code would skip fields
-//! that it does not know, and allocate for any number of elements before a limit could apply.
+//! Reads and writes protobuf, with the errors of Google's API.
 
 use bigtable_rows::{Error, limits};
 use bytes::Bytes;
+use grpc::frame::{PREFIX_BYTES, with_length};
+use grpc::protobuf::{Content, OpenMessage, take_field};
 
-/// The bytes before a message of gRPC: a flag for compression, and the length.
-pub const PREFIX_BYTES: usize = 5;
+/// Two bytes hold the lengths from 128 to 16,383, so values of a usual size never move.
+const USUAL_LENGTH: usize = 128;
 
 /// The fields of a message that have not been read yet.
 #[derive(Clone, Copy)]
@@ -20,15 +19,9 @@ pub struct Reader<'a> {
 /// One occurrence of a field.
 #[derive(Clone, Copy)]
 pub struct Field<'a> {
-    pub number: u64,
+    pub number: u32,
+    whole: &'a Bytes,
     content: Content<'a>,
-}
-
-#[derive(Clone, Copy)]
-enum Content<'a> {
-    Varint(u64),
-    Fixed(&'a [u8]),
-    Delimited(Reader<'a>),
 }
 
 impl<'a> Reader<'a> {
@@ -45,22 +38,14 @@ impl<'a> Reader<'a> {
         if self.rest.is_empty() {
             return Ok(None);
         }
-        let tag = self.varint()?;
-        let content = match tag & 7 {
-            0 => Content::Varint(self.varint()?),
-            1 => Content::Fixed(self.take(8)?),
-            2 => {
-                let length = self.varint()?;
-                Content::Delimited(Reader { whole: self.whole, rest: self.take(length)? })
-            }
-            5 => Content::Fixed(self.take(4)?),
-            _ => return Err(malformed()),
-        };
-        Ok(Some(Field { number: tag >> 3, content }))
+        let (number, content) = take_field(&mut self.rest).ok_or_else(malformed)?;
+        // No message has a field with a number that large.
+        let number = u32::try_from(number).unwrap_or(u32::MAX);
+        Ok(Some(Field { number, whole: self.whole, content }))
     }
 
     /// Returns the last occurrence of a field, and skips all other fields.
-    pub fn find(mut self, number: u64) -> Result<Option<Field<'a>>, Error> {
+    pub fn find(mut self, number: u32) -> Result<Option<Field<'a>>, Error> {
         let mut found = None;
         while let Some(field) = self.next()? {
             found = if field.number == number { Some(field) } else { found };
@@ -69,7 +54,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the message in a field that must be set.
-    pub fn required(self, number: u64, name: &str) -> Result<Reader<'a>, Error> {
+    pub fn required(self, number: u32, name: &str) -> Result<Reader<'a>, Error> {
         let missing = || Error::invalid(format!("The request needs the field {name}."));
         self.find(number)?.ok_or_else(missing)?.message()
     }
@@ -80,23 +65,6 @@ impl<'a> Reader<'a> {
             Some(field) if field.number != 1 => Err(field.unsupported(name)),
             field => Ok(field),
         }
-    }
-
-    fn varint(&mut self) -> Result<u64, Error> {
-        let mut value = 0;
-        for (index, byte) in self.rest.iter().take(10).enumerate() {
-            value |= u64::from(byte & 0x7f) << (7 * index);
-            if *byte < 0x80 {
-                self.rest = &self.rest[index + 1..];
-                return Ok(value);
-            }
-        }
-        Err(malformed())
-    }
-
-    fn take(&mut self, length: u64) -> Result<&'a [u8], Error> {
-        let length = usize::try_from(length).map_err(|_| malformed())?;
-        self.rest.split_off(..length).ok_or_else(malformed)
     }
 }
 
@@ -118,13 +86,13 @@ impl<'a> Field<'a> {
     }
 
     pub fn double(self) -> Result<f64, Error> {
-        let Content::Fixed(bytes) = self.content else { return Err(malformed()) };
-        Ok(f64::from_le_bytes(bytes.try_into().map_err(|_| malformed())?))
+        let Content::Fixed64(bits) = self.content else { return Err(malformed()) };
+        Ok(f64::from_bits(bits))
     }
 
     pub fn message(self) -> Result<Reader<'a>, Error> {
-        let Content::Delimited(reader) = self.content else { return Err(malformed()) };
-        Ok(reader)
+        let Content::Bytes(rest) = self.content else { return Err(malformed()) };
+        Ok(Reader { whole: self.whole, rest })
     }
 
     pub fn slice(self) -> Result<&'a [u8], Error> {
@@ -166,39 +134,27 @@ impl Writer {
         Writer(bytes)
     }
 
-    /// Returns the bytes of the fields so far.
-    pub fn size(&self) -> usize {
-        self.0.len() - PREFIX_BYTES
+    pub fn int(&mut self, number: u32, value: i64) {
+        Content::Varint(value as u64).put(number, &mut self.0);
     }
 
-    pub fn int(&mut self, number: u64, value: i64) {
-        self.varint(number << 3);
-        self.varint(value as u64);
+    pub fn double(&mut self, number: u32, value: f64) {
+        Content::Fixed64(value.to_bits()).put(number, &mut self.0);
     }
 
-    pub fn double(&mut self, number: u64, value: f64) {
-        self.varint(number << 3 | 1);
-        self.0.extend(value.to_le_bytes());
+    pub fn bytes(&mut self, number: u32, value: &[u8]) {
+        Content::Bytes(value).put(number, &mut self.0);
     }
 
-    pub fn bytes(&mut self, number: u64, value: &[u8]) {
-        self.varint(number << 3 | 2);
-        self.varint(value.len() as u64);
-        self.0.extend_from_slice(value);
-    }
-
-    pub fn text(&mut self, number: u64, value: &str) {
+    pub fn text(&mut self, number: u32, value: &str) {
         self.bytes(number, value.as_bytes());
     }
 
     /// Writes a field whose content `write` writes.
-    pub fn message(&mut self, number: u64, write: impl FnOnce(&mut Writer)) {
-        self.varint(number << 3 | 2);
-        // Two bytes hold the lengths from 128 to 16,383, so values of a usual size never move.
-        self.0.extend([0; 2]);
-        let start = self.0.len();
+    pub fn message(&mut self, number: u32, write: impl FnOnce(&mut Writer)) {
+        let message = OpenMessage::begin(number, USUAL_LENGTH, &mut self.0);
         write(self);
-        self.insert_length(start);
+        message.end(&mut self.0);
     }
 
     /// Writes fields that are encoded already.
@@ -210,7 +166,7 @@ impl Writer {
     pub fn copy_fields(
         &mut self,
         mut message: Reader,
-        is_chosen: impl Fn(u64) -> bool,
+        is_chosen: impl Fn(u32) -> bool,
     ) -> Result<(), Error> {
         loop {
             let before = message.rest;
@@ -227,36 +183,8 @@ impl Writer {
     }
 
     /// Returns the message with its prefix.
-    pub fn finish(mut self) -> Vec<u8> {
-        let length = u32::try_from(self.size()).unwrap_or(u32::MAX);
-        self.0[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
-        self.0
-    }
-
-    fn insert_length(&mut self, start: usize) {
-        match self.0.len() - start {
-            length @ ..0x80 => {
-                self.0.remove(start - 1);
-                self.0[start - 2] = length as u8;
-            }
-            length @ ..0x4000 => {
-                self.0[start - 2] = length as u8 | 0x80;
-                self.0[start - 1] = (length >> 7) as u8;
-            }
-            length => {
-                let mut digits = Writer(Vec::new());
-                digits.varint(length as u64);
-                self.0.splice(start - 2..start, digits.0);
-            }
-        }
-    }
-
-    fn varint(&mut self, mut value: u64) {
-        while value >= 0x80 {
-            self.0.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.0.push(value as u8);
+    pub fn finish(self) -> Vec<u8> {
+        with_length(self.0)
     }
 }
 

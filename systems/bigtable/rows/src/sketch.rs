@@ -11,6 +11,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use grpc_codec::protobuf::Content::{self, Varint};
+use grpc_codec::protobuf::{put_varint, take_field, take_varint};
 
 use crate::Error;
 
@@ -26,7 +28,7 @@ const HAS_RANK: u32 = 1 << (PRECISION + 6);
 const MAX_ENTRIES: usize = 22_000;
 
 /// The number of the algorithm, and of the field with its state.
-const ALGORITHM: u64 = 112;
+const ALGORITHM: u32 = 112;
 const ENCODING_VERSION: u64 = 2;
 /// The types of values that are hashed as eight bytes. The library writes the unsigned one.
 const INT64: u64 = 4;
@@ -74,38 +76,38 @@ impl Sketch {
         let is_sparse = self.registers.is_empty() && self.entries.len() <= MAX_ENTRIES;
         let mut state = Vec::new();
         if is_sparse && !self.entries.is_empty() {
-            put_number(&mut state, 2, self.entries.len() as u64);
+            Varint(self.entries.len() as u64).put(2, &mut state);
         }
-        put_number(&mut state, 3, PRECISION.into());
-        put_number(&mut state, 4, SPARSE_PRECISION.into());
+        Varint(PRECISION.into()).put(3, &mut state);
+        Varint(SPARSE_PRECISION.into()).put(4, &mut state);
         if is_sparse {
             let (mut differences, mut last) = (Vec::new(), 0);
             for entry in self.entries.into_iter().rev() {
                 assert!(entry > last, "The entries of a sparse sketch ascend.");
-                put_varint(&mut differences, (entry - last).into());
+                put_varint((entry - last).into(), &mut differences);
                 last = entry;
             }
-            put_bytes(&mut state, 6, &differences);
+            Content::Bytes(&differences).put(6, &mut state);
         } else {
             self.registers.resize(1 << PRECISION, 0);
             for (index, rank) in self.entries.into_iter().map(register_of) {
                 self.registers[index] = self.registers[index].max(rank);
             }
-            put_bytes(&mut state, 5, &self.registers);
+            Content::Bytes(&self.registers).put(5, &mut state);
         }
         let inputs = self.inputs.min(i64::MAX as u64);
         let mut out = Vec::with_capacity(state.len() + 24);
-        for (field, number) in (1..).zip([ALGORITHM, inputs, ENCODING_VERSION, UINT64]) {
-            put_number(&mut out, field, number);
+        for (field, number) in (1..).zip([ALGORITHM.into(), inputs, ENCODING_VERSION, UINT64]) {
+            Varint(number).put(field, &mut out);
         }
-        put_bytes(&mut out, ALGORITHM, &state);
+        Content::Bytes(&state).put(ALGORITHM, &mut out);
         out.into()
     }
 
     fn read(&mut self, encoded: &[u8]) -> Option<()> {
         let ([algorithm, inputs, version, kind], [state]) = fields(encoded, [ALGORITHM])?;
         let ([_, _, precision, sparse_precision], [registers, mut sparse]) = fields(state, [5, 6])?;
-        let is_known = (algorithm, version) == (ALGORITHM, ENCODING_VERSION)
+        let is_known = (algorithm, version) == (ALGORITHM.into(), ENCODING_VERSION)
             && matches!(kind, 0 | INT64 | UINT64)
             && precision == PRECISION.into()
             && (sparse.is_empty() || sparse_precision == SPARSE_PRECISION.into())
@@ -122,7 +124,7 @@ impl Sketch {
         let mut entry = 0_u32;
         while !sparse.is_empty() {
             // The entries ascend, and so there are at most four million.
-            let difference = u32::try_from(varint(&mut sparse)?).ok().filter(|it| *it > 0)?;
+            let difference = u32::try_from(take_varint(&mut sparse)?).ok().filter(|it| *it > 0)?;
             entry = entry.checked_add(difference).filter(|entry| is_entry(*entry))?;
             self.entries.push(entry);
         }
@@ -167,40 +169,17 @@ fn fingerprint(word: u64) -> u64 {
 }
 
 /// Returns the numbers in the first four fields of a message, and the bytes of the fields `wanted`.
-fn fields<const N: usize>(mut message: &[u8], wanted: [u64; N]) -> Option<([u64; 4], [&[u8]; N])> {
+/// Refuses all other fields.
+fn fields<const N: usize>(mut message: &[u8], wanted: [u32; N]) -> Option<([u64; 4], [&[u8]; N])> {
     let (mut numbers, mut strings) = ([0; 4], [&[][..]; N]);
     while !message.is_empty() {
-        let (tag, number) = (varint(&mut message)?, varint(&mut message)?);
-        match (tag >> 3, tag & 7) {
-            (field @ 1..=4, 0) => numbers[field as usize - 1] = number,
-            (field, 2) => {
-                let index = wanted.iter().position(|it| *it == field)?;
-                strings[index] = message.split_off(..usize::try_from(number).ok()?)?;
+        match take_field(&mut message)? {
+            (field @ 1..=4, Varint(number)) => numbers[field as usize - 1] = number,
+            (field, Content::Bytes(bytes)) => {
+                strings[wanted.iter().position(|it| u64::from(*it) == field)?] = bytes;
             }
             _ => return None,
         }
     }
     Some((numbers, strings))
-}
-
-fn varint(bytes: &mut &[u8]) -> Option<u64> {
-    let last = bytes.iter().take(10).position(|byte| *byte < 0x80)?;
-    let digits = bytes.split_off(..=last)?.iter().rev();
-    Some(digits.fold(0, |number, digit| number << 7 | u64::from(digit & 0x7f)))
-}
-
-fn put_varint(out: &mut Vec<u8>, number: u64) {
-    let count = number.max(1).ilog2() / 7;
-    out.extend((0..=count).map(|at| (number >> (7 * at)) as u8 & 0x7f | u8::from(at < count) << 7));
-}
-
-fn put_number(out: &mut Vec<u8>, field: u64, number: u64) {
-    put_varint(out, field << 3);
-    put_varint(out, number);
-}
-
-fn put_bytes(out: &mut Vec<u8>, field: u64, bytes: &[u8]) {
-    put_varint(out, field << 3 | 2);
-    put_varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
 }

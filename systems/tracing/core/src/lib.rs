@@ -51,7 +51,7 @@ pub mod search;
 pub mod store;
 mod synced;
 pub mod trace;
-pub mod wire;
 
+pub use grpc_codec::protobuf as wire;
 pub use id::{SpanId, TraceId};
 pub use mutant::Mutant;

@@ -1,5 +1,6 @@
 //! The reason why a request fails.
 
+use grpc::Code;
 use hyper::StatusCode;
 
 /// A status of HTTP, and a sentence for people.
@@ -27,15 +28,15 @@ impl Refusal {
     }
 
     /// Returns the status of gRPC that makes an exporter react in the same way.
-    pub fn grpc_code(&self) -> u16 {
+    pub fn grpc_code(&self) -> Code {
         match self.status {
-            StatusCode::BAD_REQUEST => 3,
-            StatusCode::FORBIDDEN => 7,
-            StatusCode::PAYLOAD_TOO_LARGE => 8,
-            StatusCode::SERVICE_UNAVAILABLE => 14,
-            StatusCode::UNAUTHORIZED => 16,
-            // UNIMPLEMENTED: another path, method or encoding.
-            _ => 12,
+            StatusCode::BAD_REQUEST => Code::InvalidArgument,
+            StatusCode::FORBIDDEN => Code::PermissionDenied,
+            StatusCode::PAYLOAD_TOO_LARGE => Code::ResourceExhausted,
+            StatusCode::SERVICE_UNAVAILABLE => Code::Unavailable,
+            StatusCode::UNAUTHORIZED => Code::Unauthenticated,
+            // Another path, method or encoding.
+            _ => Code::Unimplemented,
         }
     }
 }

@@ -22,6 +22,7 @@ const PURE: &[&str] = &[
     "platform/served/",
     "platform/replica/",
     "platform/storage/",
+    "platform/grpc/codec/",
     "platform/gss/",
     "systems/etcd/core/",
     "systems/zookeeper/core/",

@@ -1,27 +1,23 @@
 //! A connection to one server.
 
-use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bigtable_rows::{Code, Error};
 use bytes::Bytes;
+use grpc::client::{self, HTTP2, Responses, Stream};
+use grpc::headers::TIMEOUT;
 use h2::client::{ResponseFuture, SendRequest};
-use http::header::{AUTHORIZATION, CONTENT_TYPE, SERVER, TE};
+use http::header::{AUTHORIZATION, SERVER};
 use http::uri::{Authority, Scheme};
-use http::{HeaderMap, HeaderValue, Method, Request, Uri};
+use http::{HeaderValue, Uri};
 use net::Token;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{self, CertificateError};
 
 use super::{ClientOptions, Received, distrust, unreadable};
-use crate::grpc::{CONTENT, FEATURES, Messages, SYNOD, TIMEOUT, TRACEPARENT, broken, read_status};
-use crate::socket::{Socket, Stream};
+use crate::transport::{FEATURES, SYNOD, TRACEPARENT, WRITE_BYTES, failed};
 
 /// The time in which a server must answer a new connection, before the next server is tried.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -35,7 +31,6 @@ pub struct Connection {
     sender: SendRequest<Bytes>,
     scheme: Scheme,
     authority: Authority,
-    headers: Arc<HeaderMap>,
 }
 
 impl Connection {
@@ -43,9 +38,6 @@ impl Connection {
         let authority = endpoint.parse::<Authority>().ok().filter(|it| it.port().is_some());
         let wrong = || Error::invalid(format!("The endpoint {endpoint:?} must be HOST:PORT."));
         let authority = authority.ok_or_else(wrong)?;
-        let mut headers = HeaderMap::new();
-        headers.extend([(CONTENT_TYPE, CONTENT), (TE, HeaderValue::from_static("trailers"))]);
-        headers.insert(&FEATURES, FEATURE_FLAGS);
         let greeted = timeout(CONNECT_TIMEOUT, greet(&authority, options)).await;
         let sender = greeted.map_or_else(
             |_| Err("it does not answer".into()),
@@ -54,7 +46,7 @@ impl Connection {
         let sender =
             sender.map_err(|it| Error::not_executed(format!("Cannot reach {endpoint}: {it}.")))?;
         let scheme = if options.tls.is_some() { Scheme::HTTPS } else { Scheme::HTTP };
-        Ok(Connection { sender, scheme, authority, headers: Arc::new(headers) })
+        Ok(Connection { sender, scheme, authority })
     }
 
     /// Makes one call. Returns whether the server is Synod.
@@ -66,11 +58,10 @@ impl Connection {
         deadline: Instant,
         received: &mut Received,
     ) -> Result<bool, Error> {
-        let Connection { sender, scheme, authority, headers } = self;
+        let Connection { sender, scheme, authority } = self;
         let uri = Uri::builder().scheme(scheme).authority(authority).path_and_query(path).build();
-        let mut request = Request::new(());
-        *request.uri_mut() = uri.map_err(|error| Error::invalid(error.to_string()))?;
-        (*request.method_mut(), *request.headers_mut()) = (Method::POST, (*headers).clone());
+        let mut request = client::head(uri.map_err(|error| Error::invalid(error.to_string()))?);
+        request.headers_mut().insert(&FEATURES, FEATURE_FLAGS);
         if let Some(token) = token {
             let refuse = |_| Error::invalid("The token must be one line of text.");
             let value = ["Bearer ", &token.accepted()[0]].concat().try_into().map_err(refuse)?;
@@ -84,12 +75,10 @@ impl Connection {
         if let Some(Ok(value)) = span.context().map(|context| context.to_string().try_into()) {
             request.headers_mut().insert(&TRACEPARENT, value);
         }
-        let closed = || Error::not_executed("The connection has closed.");
-        let ready = timeout_at(deadline, sender.ready()).await.ok().and_then(Result::ok);
-        let sent = ready.ok_or_else(closed)?.send_request(request, false);
-        let (response, mut body) = sent.map_err(|_| closed())?;
-        // The server may have refused the call already, and the response says why.
-        _ = body.send_data(message, true);
+        let sent = timeout_at(deadline, client::send(sender, request, message, true)).await;
+        let Ok(Ok((response, _requests))) = sent else {
+            return Err(Error::not_executed("The connection has closed."));
+        };
         let silent = |_| Err(Error::unknown_outcome("The server has not answered in time."));
         timeout_at(deadline, receive(response, received)).await.unwrap_or_else(silent)
     }
@@ -104,27 +93,19 @@ async fn greet(
 ) -> Result<SendRequest<Bytes>, Failure> {
     let tcp = TcpStream::connect(address.as_str()).await?;
     tcp.set_nodelay(true)?;
-    let stream: Box<dyn Stream> = match &options.tls {
-        None => Box::new(tcp),
-        Some(config) => {
-            let mut config = (**config).clone();
-            config.alpn_protocols = vec![b"h2".into()];
-            let name = ServerName::try_from(address.host().trim_matches(['[', ']']).to_owned())?;
-            Box::new(TlsConnector::from(Arc::new(config)).connect(name, tcp).await?)
-        }
-    };
-    let socket = Socket::new(stream);
-    let (sender, mut connection) = h2::client::Builder::new()
+    let mut stream: Box<dyn Stream> = Box::new(tcp);
+    if let Some(config) = &options.tls {
+        stream = client::secure(stream, config.clone().into(), address.host(), HTTP2).await?;
+    }
+    let mut settings = h2::client::Builder::new();
+    settings
         .initial_window_size(2 << 20)
         .initial_connection_window_size(32 << 20)
         .max_frame_size(1 << 20)
-        .enable_push(false)
-        .handshake(socket.clone())
-        .await?;
-    let mut pings = connection.ping_pong().ok_or("the connection has no pings")?;
-    let driver = tokio::spawn(poll_fn(move |cx| {
-        socket.flush_if_idle(Pin::new(&mut connection).poll(cx), cx)
-    }));
+        .enable_push(false);
+    let (sender, mut driver) = client::open(stream, &settings, Some(WRITE_BYTES)).await?;
+    let mut pings = driver.take_pings().ok_or("the connection has no pings")?;
+    let driver = tokio::spawn(driver);
     if pings.ping(h2::Ping::opaque()).await.is_ok() {
         return Ok(sender);
     }
@@ -151,26 +132,24 @@ fn explain(failure: &Failure) -> String {
 }
 
 async fn receive(response: ResponseFuture, received: &mut Received) -> Result<bool, Error> {
-    let (head, body) = response.await.map_err(broken)?.into_parts();
-    let is_synod = head.headers.get(SERVER) == Some(&SYNOD);
-    let mut messages = Messages::new(body, None);
-    let cut = |error: Error| Error::new(Code::Unknown, error.message);
-    while let Some((message, _)) = messages.next(RESPONSE_BYTES).await.map_err(cut)? {
+    let mut responses = Responses::begin(response).await.map_err(failed)?;
+    let is_synod = responses.headers.get(SERVER) == Some(&SYNOD);
+    // The call has begun, so only the server's own status can say that it has had no effect.
+    let judge = |error| match error {
+        grpc::Error::Status(code, text) => distrust(Error::new(code, text), is_synod),
+        error => Error::new(Code::Unknown, error.to_string()),
+    };
+    while let Some(message) = responses.messages.next(RESPONSE_BYTES).await.map_err(judge)? {
         match received {
-            Received::Messages(all) => all.push(message),
+            Received::Messages(all) => all.push(message.bytes),
             // A page ends only when more arrives, so that a short read needs one call.
             Received::Rows { reader, page_bytes, .. } if reader.size >= *page_bytes => {
                 return Ok(is_synod);
             }
-            Received::Rows { reader, .. } => reader.push(&message).map_err(unreadable)?,
+            Received::Rows { reader, .. } => reader.push(&message.bytes).map_err(unreadable)?,
         }
     }
-    let trailers = messages.body.trailers().await.map_err(broken).map_err(cut)?;
-    let Some(status) = read_status(trailers.as_ref().unwrap_or(&head.headers)) else {
-        let message = format!("The server has answered {} without a status of gRPC.", head.status);
-        return Err(Error::new(Code::Unknown, message));
-    };
-    status.map_err(|error| distrust(error, is_synod))?;
+    responses.finish().await.map_err(judge)?;
     if let Received::Rows { reader, is_complete, .. } = received {
         reader.finish()?;
         *is_complete = true;

@@ -170,7 +170,7 @@ pub fn check_consistency(message: Reader) -> Result<Call, Error> {
 }
 
 /// Returns the table that field 1 names, and refuses fields after `last`.
-fn table_of(whole: Reader, name: &str, last: u64) -> Result<Name, Error> {
+fn table_of(whole: Reader, name: &str, last: u32) -> Result<Name, Error> {
     only_fields(whole, name, last)?;
     resource(whole, true)
 }

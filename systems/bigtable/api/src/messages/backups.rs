@@ -20,7 +20,7 @@ const READY: i64 = 2;
 const STANDARD: i64 = 1;
 
 /// The last field of `Backup`.
-const HOT_TO_STANDARD_TIME: u64 = 12;
+const HOT_TO_STANDARD_TIME: u32 = 12;
 
 /// The rest of a `RestoreTable`, which takes several requests to the store.
 pub struct Restoration {
@@ -182,7 +182,7 @@ pub fn write_creation(backup: &Backup) -> Vec<u8> {
 /// Returns the operation that has restored a table. Only its call knows the backup.
 pub fn write_restoration(table: &str, schema: &Schema, backup: Option<&Backup>) -> Vec<u8> {
     // The type of the source is BACKUP, and the next field describes that.
-    let write_source = |out: &mut Writer, number: u64| {
+    let write_source = |out: &mut Writer, number: u32| {
         out.int(number, 1);
         if let Some(backup) = backup {
             out.message(number + 1, |out| {
@@ -217,7 +217,7 @@ fn write_origin(out: &mut Writer, name: &str, backup: &Backup) {
 }
 
 /// Writes a `Timestamp`, which has the fields of a `Duration`.
-pub fn write_time(out: &mut Writer, number: u64, micros: i64) {
+pub fn write_time(out: &mut Writer, number: u32, micros: i64) {
     out.message(number, |out| write_duration(out, micros));
 }
 

@@ -104,12 +104,12 @@ pub fn check_name(name: &str, kinds: &[&str]) -> Result<Name, Error> {
 }
 
 /// Returns a string of a message, which is empty if it is not set.
-pub fn text_at<'a>(message: Reader<'a>, number: u64) -> Result<&'a str, Error> {
+pub fn text_at<'a>(message: Reader<'a>, number: u32) -> Result<&'a str, Error> {
     message.find(number)?.map_or(Ok(""), Field::text)
 }
 
 /// Refuses the fields after `last` in the message `name`.
-pub fn only_fields(mut message: Reader, name: &str, last: u64) -> Result<(), Error> {
+pub fn only_fields(mut message: Reader, name: &str, last: u32) -> Result<(), Error> {
     while let Some(field) = message.next()? {
         if field.number > last {
             return Err(field.unsupported(name));
@@ -122,7 +122,7 @@ pub fn only_fields(mut message: Reader, name: &str, last: u64) -> Result<(), Err
 ///
 /// An application profile chooses among clusters, and there is only one. `views` are the numbers of
 /// the fields that name an authorized or a materialized view.
-fn common_field(field: Field, name: &str, profile: u64, views: &[u64]) -> Result<(), Error> {
+fn common_field(field: Field, name: &str, profile: u32, views: &[u32]) -> Result<(), Error> {
     match field.number {
         number if number == 1 || number == profile => Ok(()),
         number if !views.contains(&number) => Err(field.unsupported(name)),
@@ -172,7 +172,7 @@ fn mutate_rows(whole: Reader) -> Result<Call, Error> {
 /// Reads the fields with the key, the mutations and the idempotency token of a row.
 fn read_entry(
     mut message: Reader,
-    [key, mutations, idempotency]: [u64; 3],
+    [key, mutations, idempotency]: [u32; 3],
     reader: &mut MutationReader,
     other: fn(Field) -> Result<(), Error>,
 ) -> Result<RowMutation, Error> {

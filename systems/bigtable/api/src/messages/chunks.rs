@@ -192,7 +192,7 @@ fn children(mut message: Reader) -> Result<Vec<Reader>, Error> {
 }
 
 /// Returns a field of bytes, which is empty if it is missing.
-pub fn bytes_at(message: Reader, number: u64) -> Result<Bytes, Error> {
+pub fn bytes_at(message: Reader, number: u32) -> Result<Bytes, Error> {
     message.find(number)?.map_or(Ok(Bytes::new()), Field::bytes)
 }
 

@@ -84,7 +84,7 @@ fn read_condition(mut message: Reader, depth: usize) -> Result<Filter, Error> {
 }
 
 /// Reads a `ValueRange` or a `ColumnRange`. `first` is the number of the closed start.
-fn read_range(mut message: Reader, first: u64) -> Result<ByteRange, Error> {
+fn read_range(mut message: Reader, first: u32) -> Result<ByteRange, Error> {
     let mut range = ByteRange::default();
     while let Some(field) = message.next()? {
         match field.number.checked_sub(first) {
@@ -184,7 +184,7 @@ pub fn write_filter(out: &mut Writer, filter: &Filter) {
     }
 }
 
-fn write_range(out: &mut Writer, range: &ByteRange, closed_start: u64, open_end: u64) {
+fn write_range(out: &mut Writer, range: &ByteRange, closed_start: u32, open_end: u32) {
     out.bytes(closed_start, &range.start);
     if let Some(end) = &range.end {
         out.bytes(open_end, end);

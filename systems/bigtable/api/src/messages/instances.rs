@@ -22,26 +22,26 @@ pub const IMPLICIT_CLUSTER: &str = "synod";
 const MAX_CLUSTERS: usize = 32;
 
 /// The fields of `Instance`.
-const DISPLAY_NAME: u64 = 2;
-const TYPE: u64 = 4;
-const LABELS: u64 = 5;
-const CREATE_TIME: u64 = 7;
-const EDITION: u64 = 14;
+const DISPLAY_NAME: u32 = 2;
+const TYPE: u32 = 4;
+const LABELS: u32 = 5;
+const CREATE_TIME: u32 = 7;
+const EDITION: u32 = 14;
 
 /// The fields of `Cluster`.
-const LOCATION: u64 = 2;
-const SERVE_NODES: u64 = 4;
-const STORAGE_TYPE: u64 = 5;
-const ENCRYPTION_CONFIG: u64 = 6;
-const CLUSTER_CONFIG: u64 = 7;
-const SCALING_FACTOR: u64 = 9;
+const LOCATION: u32 = 2;
+const SERVE_NODES: u32 = 4;
+const STORAGE_TYPE: u32 = 5;
+const ENCRYPTION_CONFIG: u32 = 6;
+const CLUSTER_CONFIG: u32 = 7;
+const SCALING_FACTOR: u32 = 9;
 
 /// The field with the state of both, and the first value of their enums: READY, PRODUCTION or SSD.
-const STATE: u64 = 3;
+const STATE: u32 = 3;
 const USUAL: i64 = 1;
 
 /// The numbers of the fields that lead to a nested one.
-type Path = &'static [u64];
+type Path = &'static [u32];
 
 /// A change of an instance.
 pub enum Edit {
@@ -395,7 +395,7 @@ fn update(old: &Bytes, new: &Bytes, paths: &[Path]) -> Result<Bytes, Error> {
     paths.iter().try_fold(old.clone(), |old, path| replace(&old, new, path))
 }
 
-fn replace(old: &Bytes, new: &Bytes, path: &[u64]) -> Result<Bytes, Error> {
+fn replace(old: &Bytes, new: &Bytes, path: &[u32]) -> Result<Bytes, Error> {
     let (number, rest) = path.split_first().expect("A path has a field.");
     let mut out = Writer::new(old.len() + new.len());
     out.copy_fields(Reader::new(old), |it| it != *number)?;

@@ -147,7 +147,7 @@ fn read_value(field: Field) -> Result<Option<Field>, Error> {
 }
 
 /// Returns the fields of a message whose numbers go from 1 to `count`, which is at most 4.
-fn fields<'a>(of: Field<'a>, count: u64, name: &str) -> Result<[Option<Field<'a>>; 4], Error> {
+fn fields<'a>(of: Field<'a>, count: u32, name: &str) -> Result<[Option<Field<'a>>; 4], Error> {
     let (mut message, mut fields): (Reader, _) = (of.message()?, [None; 4]);
     while let Some(field) = message.next()? {
         if !(1..=count).contains(&field.number) {
@@ -163,7 +163,7 @@ fn bytes(field: Option<Field>) -> Result<Bytes, Error> {
 }
 
 /// Writes mutations as a repeated field.
-pub fn write_mutations(out: &mut Writer, number: u64, mutations: &[Mutation]) {
+pub fn write_mutations(out: &mut Writer, number: u32, mutations: &[Mutation]) {
     mutations.iter().for_each(|it| out.message(number, |out| write_mutation(out, it)));
 }
 

@@ -286,10 +286,10 @@ fn read_names(mut message: Reader) -> Result<Response, Error> {
     Ok(Response::Tables(names))
 }
 
-fn int_at(message: Reader, number: u64) -> Result<i64, Error> {
+fn int_at(message: Reader, number: u32) -> Result<i64, Error> {
     message.find(number)?.map_or(Ok(0), Field::int)
 }
 
-fn message_at(message: Reader, number: u64) -> Result<Reader, Error> {
+fn message_at(message: Reader, number: u32) -> Result<Reader, Error> {
     message.find(number)?.ok_or_else(mismatch)?.message()
 }

@@ -167,7 +167,7 @@ pub fn write_family(out: &mut Writer, gc: &GcRule, aggregator: Option<Aggregator
     };
     // The first encoding of `Int64` is big-endian, and that of `Bytes` is raw.
     let (int64, bytes) = (5, 1);
-    let write_type = |out: &mut Writer, kind: u64| {
+    let write_type = |out: &mut Writer, kind: u32| {
         out.message(kind, |out| out.message(1, |out| out.bytes(1, &[])));
     };
     let state = if aggregator == Some(Aggregator::UniqueCount) { bytes } else { int64 };

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bigtable_rows::{Code, Error, Page, Read, Request, Response, Row};
 use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
+use grpc::{Claim, Message, Messages};
 use h2::RecvStream;
 use http::request::Parts;
 use spans::Span;
@@ -16,12 +17,11 @@ use tokio::time::{Instant, timeout};
 
 use super::responder::Responder;
 use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared, headers, procedures};
-use crate::budget::Claim;
-use crate::grpc::{Messages, TRACEPARENT, admit, too_large};
 use crate::messages::calls::{Call, decoder};
 use crate::messages::chunks::write_chunks;
 use crate::messages::responses::{Shape, mismatch};
 use crate::messages::schemas::write_duration;
+use crate::transport::{TRACEPARENT, failed};
 use crate::wire::{Reader, encode};
 
 /// The ranges of a read that one request to the store has. Each page repeats the ranges that are
@@ -92,9 +92,9 @@ async fn receive(
 ) -> Result<(Bytes, Option<Claim>), Error> {
     let limit = shared.max_request_bytes;
     let mut messages = Messages::new(body, Some(shared.requests.claim(0)));
-    let (Some((message, is_compressed)), false) =
-        (messages.next(limit).await?, messages.has_more().await?)
-    else {
+    let first = messages.next(limit).await.map_err(failed)?;
+    let has_more = messages.has_more().await.map_err(failed)?;
+    let (Some(Message { bytes: message, is_compressed, .. }), false) = (first, has_more) else {
         return Err(Error::unimplemented("The call must have exactly one message."));
     };
     if !is_compressed {
@@ -108,9 +108,9 @@ async fn receive(
     loop {
         let read = inflater.by_ref().take(1 << 20).read_to_end(&mut plain);
         match read.map_err(|_| Error::invalid("The message is not valid gzip."))? {
-            _ if plain.len() > limit => return Err(too_large(limit)),
+            _ if plain.len() > limit => return Err(failed(grpc::Error::TooLarge(limit))),
             0 => return Ok((plain.into(), Some(claim))),
-            count => admit(&mut claim, count)?,
+            count => claim.admit(count).map_err(failed)?,
         }
         // A megabyte takes milliseconds, and other calls share the thread.
         tokio::task::yield_now().await;

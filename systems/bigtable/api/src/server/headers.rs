@@ -6,13 +6,14 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bigtable_rows::{Code, Error};
 use bytes::Bytes;
+use grpc::headers::{TIMEOUT, parse_timeout};
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method};
 use net::Token;
 use net::http::access::bearer;
 
-use crate::grpc::{FEATURES, TIMEOUT};
+use crate::transport::FEATURES;
 use crate::wire::{Field, Reader};
 
 /// Returns whether a request is a call of gRPC with protobuf.
@@ -37,23 +38,14 @@ pub fn authenticate(headers: &HeaderMap, token: Option<&Token>) -> Result<(), Er
 /// Returns the time for which the client waits.
 pub fn timeout(headers: &HeaderMap) -> Result<Option<Duration>, Error> {
     let Some(value) = headers.get(&TIMEOUT) else { return Ok(None) };
-    let units = [("n", 1), ("u", 1_000), ("m", 1_000_000), ("S", 1_000_000_000)];
-    let mut units = units.into_iter().chain([("M", 60_000_000_000), ("H", 3_600_000_000_000)]);
-    let parsed = units.find_map(|(unit, nanos)| {
-        let digits = value.to_str().ok()?.strip_suffix(unit).filter(|it| it.len() <= 8)?;
-        Duration::from_nanos(nanos).checked_mul(digits.parse().ok()?)
-    });
     let refuse = || Error::invalid("grpc-timeout must be up to 8 digits and a unit, such as 500m.");
-    parsed.map(Some).ok_or_else(refuse)
+    parse_timeout(value).map(Some).ok_or_else(refuse)
 }
 
 /// Returns whether the request may be compressed with gzip.
 pub fn has_gzip(headers: &HeaderMap) -> Result<bool, Error> {
-    match headers.get("grpc-encoding").map(HeaderValue::as_bytes) {
-        None | Some(b"" | b"identity") => Ok(false),
-        Some(b"gzip") => Ok(true),
-        Some(_) => Err(Error::unimplemented("The only supported compression is gzip.")),
-    }
+    let refuse = |_| Error::unimplemented("The only supported compression is gzip.");
+    grpc::headers::has_gzip(headers).map_err(refuse)
 }
 
 /// Returns whether the client has the feature flag `last_scanned_row_responses`. The other flags

@@ -5,19 +5,20 @@ mod headers;
 mod procedures;
 mod responder;
 
-use std::future::poll_fn;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bigtable_rows::{Error, Request, Response};
+use grpc::Budget;
+use grpc::client::Stream;
+use grpc::server::Connection;
 use net::Token;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-use crate::budget::Budget;
-use crate::socket::Socket;
+use crate::transport::WRITE_BYTES;
 use responder::Responder;
 
 /// The calls that a connection may have open. Google allows 100. Clients queue further calls.
@@ -92,7 +93,7 @@ impl Server {
 
     /// Serves a connection until it ends. Each call runs in a task of its own.
     pub async fn serve(&self, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
-        self.start(Socket::new(Box::new(stream))).await;
+        self.start(Box::new(stream)).await;
     }
 
     /// Serves any number of connections, without TLS, for ever.
@@ -101,33 +102,29 @@ impl Server {
         loop {
             let (stream, _) = net::next_connection(|| listener.accept()).await;
             _ = stream.set_nodelay(true);
-            tokio::spawn(self.start(Socket::new(Box::new(stream))));
+            tokio::spawn(self.start(Box::new(stream)));
         }
     }
 
-    fn start(&self, socket: Socket) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        Box::pin(serve_connection(self.0.clone(), socket))
+    fn start(&self, stream: Box<dyn Stream>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        Box::pin(serve_connection(self.0.clone(), stream))
     }
 }
 
-async fn serve_connection(shared: Arc<Shared>, socket: Socket) {
-    let mut handshake = pin!(
-        h2::server::Builder::new()
-            .initial_window_size(WINDOW_BYTES)
-            .initial_connection_window_size(WINDOW_BYTES)
-            .max_frame_size(1 << 20)
-            .max_concurrent_streams(STREAMS)
-            .max_pending_accept_reset_streams(4 * STREAMS as usize)
-            .max_send_buffer_size(SMALL_PAGE_BYTES)
-            .max_header_list_size(16 << 10)
-            .handshake(socket.clone())
-    );
-    let greeted = poll_fn(|cx| socket.flush_if_idle(handshake.as_mut().poll(cx), cx));
-    let Ok(Ok(mut connection)) = timeout(ARRIVAL_TIMEOUT, greeted).await else { return };
+async fn serve_connection(shared: Arc<Shared>, stream: Box<dyn Stream>) {
+    let mut settings = h2::server::Builder::new();
+    settings
+        .initial_window_size(WINDOW_BYTES)
+        .initial_connection_window_size(WINDOW_BYTES)
+        .max_frame_size(1 << 20)
+        .max_concurrent_streams(STREAMS)
+        .max_pending_accept_reset_streams(4 * STREAMS as usize)
+        .max_send_buffer_size(SMALL_PAGE_BYTES)
+        .max_header_list_size(16 << 10);
+    let opened = Connection::open(stream, &settings, WRITE_BYTES);
+    let Ok(Ok(mut connection)) = timeout(ARRIVAL_TIMEOUT, opened).await else { return };
     let unsent = Budget::new(UNSENT_BYTES);
-    while let Some(Ok((request, respond))) =
-        poll_fn(|cx| socket.flush_if_idle(connection.poll_accept(cx), cx)).await
-    {
+    while let Some((request, respond)) = connection.accept().await {
         tokio::spawn(call::serve(shared.clone(), request, Responder::new(respond, unsent.clone())));
     }
 }

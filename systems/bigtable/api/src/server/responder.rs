@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use bigtable_rows::{Code, Error};
 use bytes::Bytes;
+use grpc::headers::{ACCEPT_ENCODING, write_failure, write_success};
+use grpc::server::wait_for_room;
+use grpc::{Budget, Claim};
 use h2::SendStream;
 use h2::server::SendResponse;
-use http::header::{CONTENT_TYPE, SERVER};
+use http::header::SERVER;
 use http::{HeaderMap, HeaderValue, Response, StatusCode};
 
-use crate::budget::{Budget, Claim};
-use crate::grpc::{CONTENT, SYNOD, write_status};
+use crate::transport::{SYNOD, failed};
 
 /// Sends the headers, messages and status of one call.
 pub struct Responder {
@@ -49,11 +51,7 @@ impl Responder {
         }));
         let stream = match &mut self.stream {
             Some(stream) => {
-                stream.reserve_capacity(1);
-                while stream.capacity() == 0 {
-                    let granted = poll_fn(|context| stream.poll_capacity(context)).await;
-                    granted.and_then(Result::ok).ok_or_else(gone)?;
-                }
+                wait_for_room(stream).await.map_err(failed)?;
                 stream
             }
             none => none.insert(self.respond.send_response(head(), false).map_err(|_| gone())?),
@@ -76,15 +74,19 @@ impl Responder {
 
     /// Ends the call. The client may be gone, so errors are ignored.
     pub fn finish(mut self, status: &Result<(), Error>) {
+        let write_status = |headers: &mut HeaderMap| match status {
+            Ok(()) => write_success(headers),
+            Err(error) => write_failure(headers, error.code, &error.message),
+        };
         if let Some(mut stream) = self.stream {
             let mut trailers = HeaderMap::new();
-            write_status(&mut trailers, status);
+            write_status(&mut trailers);
             _ = stream.send_trailers(trailers);
             return;
         }
         let mut head = head();
-        head.headers_mut().insert("grpc-accept-encoding", HeaderValue::from_static("gzip"));
-        write_status(head.headers_mut(), status);
+        head.headers_mut().insert(&ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
+        write_status(head.headers_mut());
         _ = self.respond.send_response(head, true);
     }
 
@@ -92,17 +94,17 @@ impl Responder {
     pub fn refuse_content(mut self) {
         let mut head = head();
         *head.status_mut() = StatusCode::UNSUPPORTED_MEDIA_TYPE;
-        write_status(head.headers_mut(), &Err(Error::invalid("This port serves only gRPC.")));
+        write_failure(head.headers_mut(), Code::InvalidArgument, "This port serves only gRPC.");
         _ = self.respond.send_response(head, true);
     }
 }
 
 fn head() -> Response<()> {
-    let mut head = Response::new(());
-    head.headers_mut().extend([(CONTENT_TYPE, CONTENT), (SERVER, SYNOD)]);
+    let mut head = grpc::server::head();
+    head.headers_mut().insert(SERVER, SYNOD);
     head
 }
 
 fn gone() -> Error {
-    Error::new(Code::Cancelled, "The client has cancelled the call.")
+    failed(grpc::Error::Cancelled)
 }

@@ -1,6 +1,7 @@
 //! The methods of the KV service, from the bytes of a request to those of its response.
 
 use bytes::{BufMut, Bytes};
+pub use grpc_codec::frame::PREFIX_BYTES as MESSAGE_HEADER;
 use prost::Message;
 use store::etcd::{Command, Query, Reply};
 use tonic::Status;
@@ -8,10 +9,6 @@ use tonic::Status;
 use super::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest};
 use super::nested::{decode, decode_txn};
 use super::{Error, Header, Limits, Request, compaction, delete_range, put, range, txn};
-
-/// The size of the header before each message of gRPC: a byte that says whether the message is
-/// compressed, and its length in 4 bytes, the highest first.
-pub const MESSAGE_HEADER: usize = 5;
 
 /// An operation of the replicated store.
 type Operation = store::Operation<Command, Query>;

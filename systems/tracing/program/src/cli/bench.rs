@@ -8,6 +8,8 @@ use commands::cluster::bench::{self, BenchFlags, Target, WARM_UP};
 use commands::failure::Failure;
 use dapper::draft::{self, Draft};
 use futures_util::future::try_join_all;
+use grpc::frame;
+use grpc::headers::{CONTENT, read_status};
 use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper::client::conn::http2::{self, SendRequest};
@@ -19,7 +21,7 @@ use model::Random;
 use super::flags::Endpoint;
 use super::read::items;
 use super::shop::{self, EXPORT_SPANS, JAEGER_SPANS, Order, TRACE};
-use crate::http::export::{GRPC, GRPC_STATUS, GRPC_TRACES, join_grpc};
+use crate::http::export::GRPC_TRACES;
 use crate::remote::Remote;
 use crate::units::now;
 
@@ -136,13 +138,12 @@ impl Measured {
         message: Vec<u8>,
     ) -> Result<Result<(), String>, Box<dyn Error>> {
         let head = Request::post(format!("http://{}{path}", self.remote.host()));
-        let head = self.remote.authorize(head.header(CONTENT_TYPE, GRPC).header(TE, "trailers"));
+        let head = self.remote.authorize(head.header(CONTENT_TYPE, CONTENT).header(TE, "trailers"));
         sender.ready().await?;
-        let response = sender.send_request(head.body(join_grpc(&message).into())?).await?;
+        let response = sender.send_request(head.body(frame::of(&message).into())?).await?;
         let (head, body) = response.into_parts();
         let body = body.collect().await?;
         let last = body.trailers().unwrap_or(&head.headers);
-        let why = last.get("grpc-message").and_then(|it| it.to_str().ok()).unwrap_or("no status");
-        Ok(if last.get(GRPC_STATUS).is_some_and(|it| it == "0") { Ok(()) } else { Err(why.into()) })
+        Ok(read_status(last).map_or(Err("no status".into()), |it| it.map_err(|it| it.to_string())))
     }
 }

@@ -68,9 +68,8 @@ impl Budget {
     pub async fn receive(&self, body: &mut Incoming) -> Result<Held> {
         let mut held = Held { bytes: Vec::new(), permit: None, alive: Arc::default() };
         let read = async {
-            // The message of gRPC has a prefix of 5 bytes.
             while (held.bytes.len() as u64).saturating_add(body.size_hint().lower())
-                <= MAX_EXPORT_BYTES as u64 + 5
+                <= (MAX_EXPORT_BYTES + grpc::frame::PREFIX_BYTES) as u64
             {
                 let Some(frame) = body.frame().await else { return Ok(()) };
                 let frame = frame.map_err(|why| Refusal::invalid(format!("{why}.")))?;

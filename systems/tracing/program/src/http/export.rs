@@ -7,10 +7,11 @@ use std::io::Read;
 use dapper::batch::Batch;
 use dapper::wire::{Content, put_message};
 use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
-use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderName, HeaderValue};
+use grpc::frame::{self, PREFIX_BYTES};
+use grpc::headers::{ACCEPT_ENCODING, CONTENT, ENCODING, write_failure, write_success};
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Response, StatusCode};
-use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde_json::json;
 
 use super::body::{Body, MAX_EXPORT_BYTES, too_large};
@@ -29,9 +30,6 @@ pub const OLD_ZIPKIN: &str = "/api/v1/spans";
 
 pub const PROTOBUF: &str = "application/x-protobuf";
 pub const JSON: &str = "application/json";
-pub const GRPC: &str = "application/grpc";
-
-pub const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 
 /// The protocol and the encoding of an export. Its response has the same.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -54,7 +52,7 @@ impl Format {
     pub fn of(request: &Parts) -> Option<Format> {
         let kind = request.headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?;
         match &*kind.trim().to_ascii_lowercase() {
-            GRPC | "application/grpc+proto" => Some(Format::Grpc),
+            "application/grpc" | "application/grpc+proto" => Some(Format::Grpc),
             PROTOBUF | "application/protobuf" => Some(Format::Protobuf),
             JSON => Some(Format::Json),
             _ => None,
@@ -63,7 +61,7 @@ impl Format {
 
     /// Returns the compression that a request names.
     pub fn compression(self, request: &Parts) -> Result<Compression> {
-        let name = if self == Format::Grpc { "grpc-encoding" } else { CONTENT_ENCODING.as_str() };
+        let name = if self == Format::Grpc { &ENCODING } else { &CONTENT_ENCODING };
         match request.headers.get(name).map(|it| it.as_bytes().to_ascii_lowercase()).as_deref() {
             None | Some(b"" | b"identity") => Ok(Compression::None),
             Some(b"gzip" | b"x-gzip") => Ok(Compression::Gzip),
@@ -119,8 +117,9 @@ impl Format {
         if self != Format::Grpc {
             return self.response(Body { bytes: message.into(), trailers: None });
         }
-        let trailers = Some(HeaderMap::from_iter([(GRPC_STATUS, 0.into())]));
-        self.response(Body { bytes: join_grpc(&message).into(), trailers })
+        let mut trailers = HeaderMap::with_capacity(1);
+        write_success(&mut trailers);
+        self.response(Body { bytes: frame::of(&message).into(), trailers: Some(trailers) })
     }
 
     /// Returns a status of gRPC, or a message `google.rpc.Status`.
@@ -129,15 +128,14 @@ impl Format {
         match self {
             Format::Grpc => {
                 let mut response = self.response(Body::default());
-                let text = utf8_percent_encode(text, &const { CONTROLS.add(b'%') }).to_string();
-                response.headers_mut().insert(GRPC_STATUS, code.into());
-                let name = HeaderName::from_static("grpc-message");
-                response.headers_mut().extend(HeaderValue::try_from(text).map(|it| (name, it)));
+                write_failure(response.headers_mut(), code, text);
                 return response;
             }
-            Format::Json => message = json!({ "code": code, "message": text }).to_string().into(),
+            Format::Json => {
+                message = json!({ "code": code as u8, "message": text }).to_string().into()
+            }
             Format::Protobuf => {
-                Content::Varint(code.into()).put(1, &mut message);
+                Content::Varint(code as u64).put(1, &mut message);
                 Content::Bytes(text.as_bytes()).put(2, &mut message);
             }
         }
@@ -149,8 +147,8 @@ impl Format {
     fn response(self, body: Body) -> Response<Body> {
         let head = match self {
             Format::Grpc => Response::builder()
-                .header(CONTENT_TYPE, GRPC)
-                .header("grpc-accept-encoding", "gzip,deflate,zstd,identity"),
+                .header(CONTENT_TYPE, CONTENT)
+                .header(&ACCEPT_ENCODING, "gzip,deflate,zstd,identity"),
             Format::Protobuf => Response::builder().header(CONTENT_TYPE, PROTOBUF),
             Format::Json => Response::builder().header(CONTENT_TYPE, JSON),
         };
@@ -183,17 +181,10 @@ pub fn unsupported(why: &str) -> Refusal {
 
 /// Returns whether the only message of a call is compressed, and its bytes.
 pub fn split_grpc(body: &[u8]) -> Result<(bool, &[u8])> {
-    match body {
-        [flag @ 0..=1, a, b, c, d, message @ ..]
-            if u32::from_be_bytes([*a, *b, *c, *d]) as usize == message.len() =>
-        {
+    match (body.split_first_chunk::<PREFIX_BYTES>(), frame::announced_length(body)) {
+        (Some(([flag @ 0..=1, ..], message)), Some(length)) if length == message.len() => {
             Ok((*flag == 1, message))
         }
         _ => Err(Refusal::invalid("The call must have exactly one whole message.")),
     }
-}
-
-/// Returns the body of a call with one uncompressed message.
-pub fn join_grpc(message: &[u8]) -> Vec<u8> {
-    [&[0][..], &(message.len() as u32).to_be_bytes(), message].concat()
 }

@@ -6,16 +6,13 @@ use std::time::Instant;
 use api::etcd::{MESSAGE_HEADER, Method};
 use bytes::{Buf, Bytes};
 use h2::server::SendResponse;
-use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
+use tonic::codegen::http::HeaderMap;
 use tonic::{Code, Status};
 
 use crate::clients::services::kv::KvRequest;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
-use crate::clients::transport::grpc::grpc_head;
 use crate::clients::transport::response_memory::Reserved;
-
-const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 
 /// A call that has no response yet.
 pub struct Call {
@@ -70,9 +67,9 @@ impl Responder {
                 return;
             }
         };
-        let Ok(mut body) = self.response.send_response(grpc_head(), false) else { return };
+        let Ok(mut body) = self.response.send_response(grpc::server::head(), false) else { return };
         let mut trailers = HeaderMap::with_capacity(1);
-        trailers.insert(GRPC_STATUS, HeaderValue::from_static("0"));
+        grpc::headers::write_success(&mut trailers);
         _ = body.send_data(message, false).and_then(|()| body.send_trailers(trailers));
     }
 }

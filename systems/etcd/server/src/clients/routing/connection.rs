@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::Poll;
 use std::time::Duration;
 
 use api::etcd::Method;
@@ -23,7 +23,6 @@ use crate::clients::shared::tasks::spawn;
 use crate::clients::transport::authority::Connection;
 use crate::clients::transport::grpc::{CallOptions, is_grpc, until};
 use crate::clients::transport::handshake;
-use crate::clients::transport::output::{Gate, Output};
 use crate::clients::transport::response_memory::SMALL_RESPONSE;
 use crate::options::Options;
 use crate::request_queue::MAX_PENDING_REQUESTS;
@@ -45,6 +44,10 @@ const WINDOW: u32 = 1 << 20;
 /// The maximum size of the headers of a request in bytes.
 const MAX_HEADER_BYTES: u32 = 16 << 10;
 
+/// The bytes that leave with one system call: four frames of 16 KiB, with their headers. The call
+/// costs little compared to copying them.
+const WRITE_BYTES: usize = 80 << 10;
+
 /// Serves a connection until one side closes it.
 pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
     let mut builder = h2::server::Builder::new();
@@ -57,48 +60,23 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
         .initial_window_size(WINDOW)
         .initial_connection_window_size(WINDOW)
         .max_header_list_size(MAX_HEADER_BYTES);
-    let (output, gate) = Output::new(stream);
-    let Ok(Ok(mut connection)) = timeout(HANDSHAKE_TIMEOUT, builder.handshake(output)).await else {
-        return;
-    };
-    let mut client_is_gone = pin!(ping(connection.ping_pong(), &service.options));
+    let opened = grpc::server::Connection::open(stream, &builder, WRITE_BYTES);
+    let Ok(Ok(mut connection)) = timeout(HANDSHAKE_TIMEOUT, opened).await else { return };
+    let mut client_is_gone = pin!(ping(connection.take_pings(), &service.options));
     let (mut stop, mut is_stopping) = (pin!(service.queue.wait_until_stopping()), false);
     loop {
         let request = tokio::select! {
             biased;
-            request = poll_fn(|context| accept(&mut connection, &gate, context)) => request,
+            request = connection.accept() => request,
             () = &mut client_is_gone => return,
             () = &mut stop, if !is_stopping => {
-                // GOAWAY tells the client which calls it can safely repeat at another node.
-                connection.graceful_shutdown();
+                connection.go_away();
                 is_stopping = true;
                 continue;
             }
         };
-        match request {
-            Some(Ok((request, response))) => begin(request, response, &service).await,
-            // The connection is closed, with or without an error.
-            Some(Err(_)) | None => return,
-        }
-    }
-}
-
-/// The next request, or an error that ends the connection.
-type Accepted = Option<Result<(Request<RecvStream>, SendResponse<Bytes>), h2::Error>>;
-
-/// Returns the next request. Responses wait while there is one, and then leave together.
-fn accept(
-    connection: &mut h2::server::Connection<Output<ClientStream>, Bytes>,
-    gate: &Gate,
-    context: &mut Context<'_>,
-) -> Poll<Accepted> {
-    gate.hold(true);
-    let accepted = connection.poll_accept(context);
-    gate.hold(false);
-    match accepted {
-        // This time, the connection writes what it has collected.
-        Poll::Pending if gate.has_collected() => connection.poll_accept(context),
-        accepted => accepted,
+        let Some((request, response)) = request else { return };
+        begin(request, response, &service).await;
     }
 }
 

@@ -9,6 +9,7 @@ use api::etcd::gateway::{Route, Splitter};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::try_unfold;
+use grpc::headers::{TIMEOUT, parse_timeout};
 use http_body_util::{BodyExt, Full};
 use hyper::header::{AUTHORIZATION, HeaderMap, HeaderName};
 use hyper::http::request::Parts;
@@ -24,9 +25,7 @@ use super::other_services::{call_streaming, call_unary};
 use crate::clients::services::kv::IDEMPOTENCY_KEY;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
-use crate::clients::transport::grpc::{
-    TIMEOUT, deadline_exceeded, has_passed, parse_timeout, too_large, until,
-};
+use crate::clients::transport::grpc::{deadline_exceeded, has_passed, too_large, until};
 use crate::clients::transport::http_response::{JSON, failure, http_status, stream_error, text};
 use crate::clients::transport::outgoing::Responses;
 use crate::clients::transport::response_memory::Reserved;

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use api::etcd::gateway::Route;
 use bytes::Bytes;
 use futures_util::stream::try_unfold;
+use grpc::headers::ENCODING;
+use grpc::server::wait_for_room;
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
 use http_body_util::Full;
@@ -22,8 +24,8 @@ use crate::clients::services::watch;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
 use crate::clients::transport::framing::deflate;
-use crate::clients::transport::grpc::{CallOptions, ENCODING, grpc_head, until};
-use crate::clients::transport::outgoing::{Responses, unless_reset, wait_for_room};
+use crate::clients::transport::grpc::{CallOptions, until};
+use crate::clients::transport::outgoing::{Responses, cancelled, unless_reset};
 use crate::clients::transport::response_memory::Reserved;
 
 /// A call whose request has arrived.
@@ -61,7 +63,7 @@ pub async fn execute(
             return;
         }
     };
-    let mut head = grpc_head();
+    let mut head = grpc::server::head();
     if let Begun::Unary(_, metadata) = &begun {
         head.headers_mut().extend(metadata.clone());
     }
@@ -144,7 +146,7 @@ async fn send_all(
     service: &EtcdService,
 ) -> Result<(), Status> {
     loop {
-        wait_for_room(stream).await?;
+        wait_for_room(stream).await.map_err(|_| cancelled())?;
         let Some(message) = unless_reset(stream, responses.next()).await? else { return Ok(()) };
         let message = encode(Reserved(message, None), has_gzip, service).await?;
         _ = stream.send_data(message, false);

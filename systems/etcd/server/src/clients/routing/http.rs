@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Poll;
 
 use bytes::Bytes;
+use grpc::server::wait_for_room;
 use h2::RecvStream;
 use h2::server::SendResponse;
 use http_body_util::BodyExt;
@@ -30,7 +31,7 @@ use crate::clients::monitoring::probes;
 use crate::clients::shared::EtcdService;
 use crate::clients::transport::http_response::{failure, json, not_found, plain, text};
 use crate::clients::transport::origins::{cors_headers, forbidden_host, is_from_forbidden_page};
-use crate::clients::transport::outgoing::{unless_reset, wait_for_room};
+use crate::clients::transport::outgoing::unless_reset;
 use crate::clients::transport::request_memory::Arrival;
 
 /// The size in bytes of the largest head of a request, and of a connection's buffers.

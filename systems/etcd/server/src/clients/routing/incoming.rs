@@ -6,12 +6,13 @@ use std::task::{Context, Poll, ready};
 
 use api::etcd::MESSAGE_HEADER;
 use bytes::Bytes;
+use grpc::frame::announced_length;
 use h2::RecvStream;
 use http_body::{Body, Frame};
 use tonic::Status;
 
 use crate::clients::shared::EtcdService;
-use crate::clients::transport::framing::{announced_length, inflate};
+use crate::clients::transport::framing::inflate;
 use crate::clients::transport::grpc::too_large;
 use crate::clients::transport::request_memory::Arrival;
 

@@ -29,7 +29,6 @@ use tonic_prost::ProstDecoder;
 
 use crate::clients::services::{range_stream, watch};
 use crate::clients::shared::EtcdService;
-use crate::clients::transport::framing::with_length;
 use crate::clients::transport::outgoing::Responses;
 
 /// The services that describe all others to tools such as grpcurl.
@@ -179,7 +178,7 @@ fn encode(message: &impl Message) -> Bytes {
     let mut bytes = Vec::with_capacity(MESSAGE_HEADER + message.encoded_len());
     bytes.resize(MESSAGE_HEADER, 0);
     message.encode(&mut bytes).expect("A vector grows.");
-    with_length(bytes)
+    grpc::frame::with_length(bytes).into()
 }
 
 fn respond(

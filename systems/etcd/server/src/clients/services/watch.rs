@@ -27,7 +27,6 @@ use crate::clients::auth::{Caller, requires_leader};
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
 use crate::clients::shared::tasks::spawn;
-use crate::clients::transport::grpc::grpc_head;
 use crate::request_queue::lock;
 use crate::watches::{Delivery, Stream};
 
@@ -60,7 +59,7 @@ pub fn serve(
             return counted.finish(error.code());
         }
     };
-    let Ok(body) = send.send_response(grpc_head(), false) else { return };
+    let Ok(body) = send.send_response(grpc::server::head(), false) else { return };
     let body = Arc::new(Mutex::new(body));
     let events = body.clone();
     spawn(async move {

@@ -1,4 +1,4 @@
-//! The header before each message of gRPC, and the compression that it announces.
+//! The compression of messages, with the errors of Go's library.
 
 use std::io::{Read, Write};
 
@@ -7,12 +7,8 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
+use grpc::frame::with_length;
 use tonic::Status;
-
-/// Returns the length of the message that begins with these bytes, without its header.
-pub fn announced_length(bytes: &[u8]) -> Option<usize> {
-    Some(u32::from_be_bytes(*bytes.get(1..)?.first_chunk()?) as usize)
-}
 
 /// Returns a complete message without compression. Both have their headers.
 ///
@@ -26,7 +22,7 @@ pub fn inflate(message: Bytes, has_gzip: bool, limit: usize) -> Result<Bytes, St
             let mut inflated = vec![0; MESSAGE_HEADER];
             let decoder = MultiGzDecoder::new(&message[MESSAGE_HEADER..]);
             match decoder.take(limit as u64 + 1).read_to_end(&mut inflated) {
-                Ok(length) if length <= limit => return Ok(with_length(inflated)),
+                Ok(length) if length <= limit => return Ok(with_length(inflated).into()),
                 Ok(_) => {
                     return Err(Status::resource_exhausted(format!(
                         "grpc: received message after decompression larger than max {limit}"
@@ -44,12 +40,5 @@ pub fn inflate(message: Bytes, has_gzip: bool, limit: usize) -> Result<Bytes, St
 pub fn deflate(message: &[u8]) -> Bytes {
     let mut encoder = GzEncoder::new(vec![1, 0, 0, 0, 0], Compression::fast());
     let deflated = encoder.write_all(&message[MESSAGE_HEADER..]).and_then(|()| encoder.finish());
-    with_length(deflated.expect("A vector grows."))
-}
-
-/// Writes the length of a message into its header.
-pub fn with_length(mut message: Vec<u8>) -> Bytes {
-    let length = (message.len() - MESSAGE_HEADER) as u32;
-    message[1..MESSAGE_HEADER].copy_from_slice(&length.to_be_bytes());
-    message.into()
+    with_length(deflated.expect("A vector grows.")).into()
 }

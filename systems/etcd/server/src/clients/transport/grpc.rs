@@ -4,19 +4,11 @@
 use std::future::pending;
 use std::time::{Duration, Instant};
 
+use grpc::headers::{ACCEPT_ENCODING, TIMEOUT, has_gzip, parse_timeout};
 use tokio::time::sleep_until;
 use tonic::codegen::http::header::CONTENT_TYPE;
-use tonic::codegen::http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use tonic::codegen::http::{HeaderValue, Method, Request, Response, StatusCode};
 use tonic::{Code, Status};
-
-/// The header with the time that a call may take.
-pub static TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
-
-/// The header with the compression of messages.
-pub static ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
-
-/// The header with the compressions that the sender understands.
-const ACCEPT_ENCODING: HeaderName = HeaderName::from_static("grpc-accept-encoding");
 
 /// The settings of a call that its headers state.
 #[derive(Clone, Copy, Default, Debug)]
@@ -45,15 +37,10 @@ impl CallOptions {
                 format!("Received a HEADERS frame with :method \"{method}\" which should be POST");
             return Err(Refusal(StatusCode::METHOD_NOT_ALLOWED, Code::Internal, status));
         }
-        let has_gzip = match headers.get(&ENCODING) {
-            Some(name) if name == "gzip" => true,
-            Some(name) if name != "identity" && !name.is_empty() => {
-                let status = "grpc: Decompressor is not installed for grpc-encoding";
-                let status = format!("{status} {:?}", text(name));
-                return Err(Refusal(StatusCode::OK, Code::Unimplemented, status));
-            }
-            _ => false,
-        };
+        let has_gzip = has_gzip(headers).map_err(|name| {
+            let status = "grpc: Decompressor is not installed for grpc-encoding";
+            Refusal(StatusCode::OK, Code::Unimplemented, format!("{status} {:?}", text(name)))
+        })?;
         let Some(value) = headers.get(&TIMEOUT) else {
             return Ok(CallOptions { deadline: None, has_gzip });
         };
@@ -82,7 +69,7 @@ impl Refusal {
     pub fn into_response(self) -> Response<()> {
         let mut response = Status::new(self.1, self.2).into_http();
         *response.status_mut() = self.0;
-        response.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("identity,gzip"));
+        response.headers_mut().insert(&ACCEPT_ENCODING, HeaderValue::from_static("identity,gzip"));
         response
     }
 }
@@ -92,24 +79,6 @@ pub fn is_grpc<B>(request: &Request<B>) -> bool {
     let kind = request.headers().get(CONTENT_TYPE);
     let rest = kind.and_then(|kind| kind.as_bytes().strip_prefix(b"application/grpc"));
     matches!(rest, Some([] | [b'+' | b';', ..]))
-}
-
-/// Reads a timeout: at most eight digits and a unit, such as `500m`.
-pub fn parse_timeout(value: &HeaderValue) -> Option<Duration> {
-    let (unit, digits) = value.as_bytes().split_last()?;
-    if !(1..=8).contains(&digits.len()) || !digits.iter().all(u8::is_ascii_digit) {
-        return None;
-    }
-    let number = digits.iter().fold(0, |number, digit| 10 * number + u64::from(digit - b'0'));
-    Some(match unit {
-        b'H' => Duration::from_hours(number),
-        b'M' => Duration::from_mins(number),
-        b'S' => Duration::from_secs(number),
-        b'm' => Duration::from_millis(number),
-        b'u' => Duration::from_micros(number),
-        b'n' => Duration::from_nanos(number),
-        _ => return None,
-    })
 }
 
 /// Returns whether the timeout of a call that has just begun has passed. A usual one cannot have,
@@ -148,11 +117,4 @@ pub fn too_large(bytes: usize, limit: usize) -> Status {
     Status::resource_exhausted(format!(
         "grpc: received message larger than max ({bytes} vs. {limit})"
     ))
-}
-
-/// Returns the head of a response whose status follows in the trailers.
-pub fn grpc_head() -> Response<()> {
-    let mut head = Response::new(());
-    head.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    head
 }

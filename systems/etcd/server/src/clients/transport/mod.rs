@@ -27,7 +27,6 @@ pub mod handshake;
 pub mod http_response;
 pub mod origins;
 pub mod outgoing;
-pub mod output;
 pub mod request_memory;
 pub mod response_memory;
 #[cfg(target_os = "linux")]

@@ -5,13 +5,12 @@ use std::pin::Pin;
 
 use api::etcd::MESSAGE_HEADER;
 use bytes::Bytes;
+use grpc::frame::announced_length;
 use h2::SendStream;
 use http_body_util::BodyExt;
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, Response};
 use tonic::{Code, Status};
-
-use super::framing::announced_length;
 
 /// The messages of a response of gRPC.
 pub struct Responses {
@@ -76,20 +75,6 @@ impl Responses {
 /// Returns the error in the last headers of a call, if there is one.
 fn check(headers: &HeaderMap) -> Result<(), Status> {
     Status::from_header_map(headers).filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err)
-}
-
-/// Waits until the client has received nearly all that a stream has sent, and can take more.
-///
-/// # Errors
-/// Fails if the client is gone.
-pub async fn wait_for_room(stream: &mut SendStream<Bytes>) -> Result<(), Status> {
-    stream.reserve_capacity(1);
-    while stream.capacity() == 0 {
-        let Some(Ok(_)) = poll_fn(|context| stream.poll_capacity(context)).await else {
-            return Err(cancelled());
-        };
-    }
-    Ok(())
 }
 
 /// Waits for a result, unless the client gives the stream up.

@@ -1,6 +1,6 @@
-//! Collects what is written to a connection, so that many responses leave with one system call.
+//! Collects what is written to a connection, so that many messages leave with one system call.
 //!
-//! `h2` writes every response of 256 bytes or more by itself. A node that serves many clients on
+//! `h2` writes every message of 256 bytes or more by itself. A node that serves many clients on
 //! one connection would spend most of its time in these writes. So this stream only pretends to
 //! write while the connection has more to do, and writes everything when it waits.
 
@@ -12,10 +12,6 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The number of bytes that are collected at most, plus those of one write. A system call for them
-/// costs little compared to copying them.
-const MAX_COLLECTED: usize = 64 << 10;
-
 /// A stream that collects what is written to it.
 #[derive(Debug)]
 pub struct Output<S> {
@@ -23,6 +19,8 @@ pub struct Output<S> {
     /// The collected bytes. The first `written` have left.
     collected: Vec<u8>,
     written: usize,
+    /// The most bytes that are collected. A larger write is not copied.
+    capacity: usize,
     gate: Gate,
 }
 
@@ -33,27 +31,30 @@ pub struct Gate(Arc<Flags>);
 #[derive(Debug, Default)]
 struct Flags {
     is_held: AtomicBool,
-    has_collected: AtomicBool,
+    needs_flush: AtomicBool,
 }
 
 impl Gate {
-    /// Lets written bytes wait from now on, or no longer. Only the task of the connection may call
-    /// this.
-    pub fn hold(&self, holds: bool) {
-        self.0.is_held.store(holds, Ordering::Relaxed);
-    }
-
-    /// Returns whether collected bytes wait.
-    pub fn has_collected(&self) -> bool {
-        self.0.has_collected.load(Ordering::Relaxed)
+    /// Polls the connection that owns the output. Written bytes wait while it is ready, and leave
+    /// together when it is about to wait.
+    pub fn poll<T>(&self, mut poll: impl FnMut() -> Poll<T>) -> Poll<T> {
+        self.0.is_held.store(true, Ordering::Relaxed);
+        let polled = poll();
+        self.0.is_held.store(false, Ordering::Relaxed);
+        match polled {
+            // This time, the connection's flush takes effect.
+            Poll::Pending if self.0.needs_flush.load(Ordering::Relaxed) => poll(),
+            polled => polled,
+        }
     }
 }
 
 impl<S: AsyncWrite + Unpin> Output<S> {
     /// Returns the stream with its gate.
-    pub fn new(stream: S) -> (Output<S>, Gate) {
+    pub fn new(stream: S, capacity: usize) -> (Output<S>, Gate) {
         let gate = Gate::default();
-        let output = Output { stream, collected: Vec::new(), written: 0, gate: gate.clone() };
+        let output =
+            Output { stream, collected: Vec::new(), written: 0, capacity, gate: gate.clone() };
         (output, gate)
     }
 
@@ -67,9 +68,8 @@ impl<S: AsyncWrite + Unpin> Output<S> {
             }
         }
         self.collected.clear();
-        self.collected.shrink_to(MAX_COLLECTED);
         self.written = 0;
-        self.gate.0.has_collected.store(false, Ordering::Relaxed);
+        self.gate.0.needs_flush.store(false, Ordering::Relaxed);
         Poll::Ready(Ok(()))
     }
 }
@@ -90,11 +90,18 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Output<S> {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        if self.collected.len() >= MAX_COLLECTED {
-            ready!(self.write_out(context))?;
+        let this = &mut *self;
+        if this.collected.len() + bytes.len() > this.capacity {
+            ready!(this.write_out(context))?;
         }
-        self.collected.extend_from_slice(bytes);
-        self.gate.0.has_collected.store(true, Ordering::Relaxed);
+        this.gate.0.needs_flush.store(true, Ordering::Relaxed);
+        if bytes.len() >= this.capacity {
+            return Pin::new(&mut this.stream).poll_write(context, bytes);
+        }
+        // The buffer grows on demand, so that a quiet connection stays small.
+        let needed = (this.collected.len() + bytes.len()).next_power_of_two().min(this.capacity);
+        this.collected.reserve_exact(needed - this.collected.len());
+        this.collected.extend_from_slice(bytes);
         Poll::Ready(Ok(bytes.len()))
     }
 

@@ -5,6 +5,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
 
+use crate::error::Error;
+
+/// The bytes of a request that always find room, so that large requests cannot starve small ones.
+const SMALL_REQUEST_BYTES: usize = 64 << 10;
+
 /// An amount of memory that several calls share.
 #[derive(Debug)]
 pub struct Budget {
@@ -21,6 +26,7 @@ pub struct Claim {
 }
 
 impl Budget {
+    /// Returns a budget of `limit` bytes.
     pub fn new(limit: usize) -> Arc<Budget> {
         Arc::new(Budget { limit, used: AtomicUsize::new(0), released: Notify::new() })
     }
@@ -32,6 +38,7 @@ impl Budget {
         claim
     }
 
+    /// Returns whether the claims are above the limit.
     pub fn is_exceeded(&self) -> bool {
         self.used.load(Ordering::SeqCst) > self.limit
     }
@@ -48,14 +55,16 @@ impl Budget {
 }
 
 impl Claim {
-    /// Claims more bytes. Returns whether the budget is still within its limit.
-    pub fn grow(&mut self, bytes: usize) -> bool {
-        self.bytes += bytes;
-        self.budget.used.fetch_add(bytes, Ordering::SeqCst) + bytes <= self.budget.limit
+    /// Adds the bytes of a request that have arrived, or refuses the request.
+    pub fn admit(&mut self, bytes: usize) -> Result<(), Error> {
+        let has_room = self.grow(bytes) || self.bytes <= SMALL_REQUEST_BYTES;
+        if has_room { Ok(()) } else { Err(Error::Overloaded) }
     }
 
-    pub fn bytes(&self) -> usize {
-        self.bytes
+    /// Claims more bytes. Returns whether the budget is still within its limit.
+    fn grow(&mut self, bytes: usize) -> bool {
+        self.bytes += bytes;
+        self.budget.used.fetch_add(bytes, Ordering::SeqCst) + bytes <= self.budget.limit
     }
 }
 
