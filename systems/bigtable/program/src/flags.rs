@@ -9,8 +9,8 @@ use clap::value_parser;
 use commands::failure::Failure;
 use commands::file;
 use commands::system::Logins;
+use etcd_client::Access;
 use gfs_beside::{GfsAccount, GfsFlags, address};
-use load::Access;
 use net::Token;
 use node::tls::Credentials;
 

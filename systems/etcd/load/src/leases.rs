@@ -9,11 +9,11 @@ use api::etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseRevokeRequest,
 };
+use etcd_client::{Connection, Failure, Stream};
 use measure::{Measurement, run_clients};
 use prost::Message;
 
-use crate::connection::{Connection, Failure, Stream};
-use crate::measurement::{WRITERS, record, text};
+use crate::measurement::{WRITERS, record};
 use crate::{Cluster, Pace, Task};
 
 /// The seconds by which a lease outlives its measurement. It must not expire while another cluster
@@ -74,7 +74,7 @@ impl Cluster {
                     match connection.request("Lease", "LeaseRevoke", &request).await {
                         // It has expired.
                         Err(Failure::Refused(why)) if why.contains("lease not found") => {}
-                        revoked => revoked.map_err(text)?,
+                        revoked => revoked?,
                     }
                 }
                 Ok(())

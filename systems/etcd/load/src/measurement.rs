@@ -7,10 +7,10 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use etcd_client::{Connection, Failure};
 use measure::{Measurement, Round, run_clients};
 use model::Random;
 
-use crate::connection::{Connection, Failure};
 use crate::{Access, Operation};
 
 /// The number of clients that write all keys before a measurement, or revoke leases after it.
@@ -75,7 +75,7 @@ impl Cluster {
     pub async fn connect(addresses: &[String], access: &Access) -> Result<Cluster, String> {
         let mut connections = Vec::new();
         for address in addresses {
-            connections.push(Connection::open(address, access).await.map_err(text)?);
+            connections.push(Connection::open(address, access).await?);
         }
         Ok(Cluster { connections, leases: Mutex::default() })
     }
@@ -98,7 +98,7 @@ impl Cluster {
                 while next.get() < keys {
                     let number = next.replace(next.get() + 1);
                     let (method, message) = Operation::Put.request(number, &value);
-                    connection.call(method, &message).await.map_err(text)?;
+                    connection.call(method, &message).await?;
                 }
                 Ok(())
             }
@@ -112,7 +112,7 @@ impl Cluster {
     /// Fails if a request does.
     pub async fn clean(&self, keys: u64) -> Result<(), String> {
         for (method, message) in Operation::clean(keys) {
-            self.connection(0).call(method, &message).await.map_err(text)?;
+            self.connection(0).call(method, &message).await?;
         }
         Ok(())
     }
@@ -171,10 +171,4 @@ pub(crate) fn record(
         Err(Failure::Broken(reason)) => return Err(reason),
     }
     Ok(())
-}
-
-pub(crate) fn text(failure: Failure) -> String {
-    match failure {
-        Failure::Refused(reason) | Failure::Broken(reason) => reason,
-    }
 }

@@ -8,13 +8,12 @@ use std::time::{Duration, Instant};
 use api::etcd::etcdserverpb::watch_request::RequestUnion;
 use api::etcd::etcdserverpb::{PutResponse, WatchCreateRequest, WatchRequest, WatchResponse};
 use bytes::Bytes;
+use etcd_client::{Failure, Stream};
 use measure::{Measurement, Round, run_clients};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::connection::{Failure, Stream};
-use crate::measurement::text;
 use crate::operation::key;
 use crate::{Cluster, Operation, Pace, Task};
 
@@ -48,13 +47,13 @@ impl Cluster {
         let writer = self.connection(0);
         let (method, put) = Operation::Put.request(0, &Bytes::from(vec![b'x'; value_size]));
         // A node that lags would otherwise send the events of earlier writes.
-        let first: PutResponse = writer.request("KV", method, &put).await.map_err(text)?;
+        let first: PutResponse = writer.request("KV", method, &put).await?;
         let start_revision = first.header.map_or(0, |header| header.revision + 1);
         let mut streams = Vec::new();
         for watcher in 0..watchers {
             let stream = timeout(TIMEOUT, self.watch(watcher, start_revision)).await;
             let late = |_| format!("only {watcher} watchers start: a server may limit its streams");
-            streams.push(stream.map_err(late)?.map_err(text)?);
+            streams.push(stream.map_err(late)??);
         }
         let (round, written) = (Rc::new(pace.start()), Rc::new(Cell::new(Instant::now())));
         let measured = round.clone();
@@ -70,10 +69,10 @@ impl Cluster {
                     for _ in 0..watchers {
                         arrivals.recv().await.expect("This task has a sender.")?;
                     }
-                    Ok(())
+                    Ok::<_, Failure>(())
                 };
                 let late = |_| format!("a write has not reached all watchers after {TIMEOUT:?}");
-                timeout(TIMEOUT, deliver).await.map_err(late)?.map_err(text)?;
+                timeout(TIMEOUT, deliver).await.map_err(late)??;
             }
             Ok(())
         };

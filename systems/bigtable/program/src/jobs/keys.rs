@@ -1,12 +1,12 @@
 //! Transactions and their results in the messages of etcd's API.
 
-use api::etcd::etcdserverpb as pb;
-use api::etcd::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
-use api::etcd::etcdserverpb::request_op::Request;
-use api::etcd::etcdserverpb::response_op::Response;
-use api::etcd::mvccpb::KeyValue;
 use bigtable::database::{Comparison, Operation, StoredKey, Transacted, Transaction};
 use bytes::Bytes;
+use etcd_client::mvccpb::KeyValue;
+use etcd_client::pb;
+use etcd_client::pb::compare::{CompareResult, CompareTarget, TargetUnion};
+use etcd_client::pb::request_op::Request;
+use etcd_client::pb::response_op::Response;
 
 pub fn encode(transaction: Transaction) -> pb::TxnRequest {
     pb::TxnRequest {

@@ -7,9 +7,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 
-use api::etcd::etcdserverpb as pb;
 use bigtable_api::ClientOptions;
 use bigtable_rows::{Code, Request};
+use etcd_client::pb;
 use gfs_client::Config;
 use node::tls::Credentials;
 use tempfile::{TempDir, tempdir};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use api::etcd::etcdserverpb::{DeleteRangeRequest, DeleteRangeResponse};
+use etcd_client::pb::{DeleteRangeRequest, DeleteRangeResponse};
 use testkit::Running;
 
 use crate::support::{Caller, Services, run, serve, start_locks, tablets, values, write_request};

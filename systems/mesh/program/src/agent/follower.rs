@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use api::etcd::etcdserverpb as pb;
-use api::etcd::mvccpb::KeyValue;
 use bytes::Bytes;
-use load::{Connection, Failure, Stream};
+use etcd_client::mvccpb::KeyValue;
+use etcd_client::{Failure, Link, Stream, pb};
 use pb::watch_request::RequestUnion;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
+
+/// The time limit of a request at one node of etcd: a few elections.
+pub const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The number of times that the agent checks for a quorum before it counts as cut off: every 2 s.
 /// That allows for a node that hangs, and for a few elections.
@@ -34,14 +36,14 @@ pub struct Progress {
 impl Follower {
     /// Watches a range of keys from a revision on.
     pub async fn open(
-        connection: &Connection,
+        link: &Link,
         (key, range_end): (Bytes, Bytes),
         start: u64,
     ) -> Result<Follower, Failure> {
         let start_revision = start as i64;
         let create = pb::WatchCreateRequest { key, range_end, start_revision, ..<_>::default() };
         let request = pb::WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
-        let stream = connection.open_stream("Watch", "Watch", &request).await?;
+        let stream = link.watch(&request, TIMEOUT).await?;
         Ok(Follower { stream, delivered: start - 1 })
     }
 

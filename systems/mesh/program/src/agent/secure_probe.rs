@@ -3,9 +3,9 @@
 use std::error::Error;
 use std::sync::{Arc, OnceLock};
 
-use api::etcd::health::health_check_response::ServingStatus;
-use api::etcd::health::{HealthCheckRequest, HealthCheckResponse};
 use bytes::Bytes;
+use etcd_client::health::health_check_response::ServingStatus;
+use etcd_client::health::{HealthCheckRequest, HealthCheckResponse};
 use grpc::client::{self, Responses, Stream};
 use grpc::frame;
 use hyper::Uri;

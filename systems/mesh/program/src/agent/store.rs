@@ -18,24 +18,22 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::etcd::etcdserverpb as pb;
-use api::etcd::mvccpb::KeyValue;
 use clap::Args;
 use commands::failure::Failure;
 use commands::file;
-use load::{Access, Connection};
+use etcd_client::mvccpb::KeyValue;
+use etcd_client::{Access, Link, pb};
 use mesh::store::{Answer, Client, Operation, Pair, Removal, Step, Transaction, Value};
 use mesh::{Input, Instance, StoreRequest};
 use net::Backoff;
 use pb::request_op::Request::{self, RequestDeleteRange, RequestPut, RequestRange};
-use prost::Message;
 use serde::{Deserialize, Serialize};
 use spans::{Context, Kind, Span};
 use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::Running;
-use super::follower::{Follower, Progress};
+use super::follower::{Follower, Progress, TIMEOUT};
 
 /// The newest version of the values.
 pub const FORMAT: u64 = 3;
@@ -46,9 +44,6 @@ const NODE_FORMAT: u64 = 2;
 
 /// The value of the guard of an agent that has left.
 const LEFT: &[u8] = b"left";
-
-/// The time limit of a request at one node of etcd: a few elections.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit of a login, and of a read of many instances.
 pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(20);
@@ -110,11 +105,10 @@ struct Stored<T> {
     instance: T,
 }
 
-/// A connection to one node, which is opened when it is needed.
-struct Link<'a> {
+/// The node that one queue of requests uses, and its watch there.
+struct StoreNode<'a> {
     store: &'a Store,
-    node: &'a str,
-    connection: Option<Connection>,
+    link: Link,
     watch: Option<Follower>,
 }
 
@@ -141,7 +135,7 @@ pub async fn serve(
 ) {
     let name = running.read(|agent| agent.name().to_string());
     let mut client = Client::new(name, running.store.nodes.len(), None);
-    let mut link = Link::new(&running.store, client.node());
+    let mut node = StoreNode::new(&running.store, client.node());
     let mut backoff = BACKOFF;
     while let Some((request, context)) = requests.recv().await {
         if request == StoreRequest::Claim {
@@ -154,7 +148,7 @@ pub async fn serve(
             let answer = match step {
                 Step::Transact(transaction) if context.is_some() => {
                     let mut span = Span::below(context, "write to the store", Kind::Client);
-                    let answer = span.around(pin!(link.transact(transaction))).await;
+                    let answer = span.around(pin!(node.transact(transaction))).await;
                     match &answer {
                         Ok(Answer::Refused) => span.fail("the guard has changed"),
                         Ok(_) => {}
@@ -162,15 +156,15 @@ pub async fn serve(
                     }
                     answer
                 }
-                Step::Transact(transaction) => link.transact(transaction).await,
-                Step::Watch(start) => link.watch(start).await,
-                Step::Receive => link.receive().await,
+                Step::Transact(transaction) => node.transact(transaction).await,
+                Step::Watch(start) => node.watch(start).await,
+                Step::Receive => node.receive().await,
                 Step::Respond(response) => {
                     backoff.reset();
                     break response;
                 }
                 Step::Fail(response) => {
-                    link = Link::new(&running.store, client.node());
+                    node = StoreNode::new(&running.store, client.node());
                     sleep(backoff.pause()).await;
                     break response;
                 }
@@ -187,11 +181,16 @@ impl Store {
         let mut removal = Removal::new(agent.into(), guard, self.nodes.len());
         loop {
             let (node, transaction) = removal.transaction();
-            let answer = Link::new(self, node).transact(transaction).await;
+            let answer = StoreNode::new(self, node).transact(transaction).await;
             if let Some(result) = removal.advance(answer.unwrap_or_else(Answer::Failed)) {
                 return result;
             }
         }
+    }
+
+    /// Returns a new link to the node with this index.
+    pub(super) fn link(&self, node: usize) -> Link {
+        Link::new(&self.nodes[node], &self.access, 2 * TIMEOUT)
     }
 
     fn guard(&self, agent: &str) -> String {
@@ -266,32 +265,24 @@ pub fn decode_instance(value: &[u8]) -> Result<Instance, String> {
     instance.validate().map(|()| instance)
 }
 
-impl<'a> Link<'a> {
-    fn new(store: &'a Store, node: usize) -> Link<'a> {
-        Link { store, node: &store.nodes[node], connection: None, watch: None }
+impl<'a> StoreNode<'a> {
+    fn new(store: &'a Store, node: usize) -> StoreNode<'a> {
+        StoreNode { store, link: store.link(node), watch: None }
     }
 
     async fn watch(&mut self, start: u64) -> Result<Answer, String> {
-        let connection = self.connect().await?;
-        let opened = Follower::open(&connection, range(&self.store.root), start);
-        self.watch = Some(limit(self.node, TIMEOUT, opened).await?);
+        self.watch = Some(Follower::open(&self.link, range(&self.store.root), start).await?);
         self.receive().await
     }
 
     async fn receive(&mut self) -> Result<Answer, String> {
         let watch = self.watch.as_mut().expect("The client opens a watch first.");
-        Ok(
-            match watch
-                .receive(&self.store.progress, self.store.max_silence)
-                .await
-                .map_err(describe)?
-            {
-                Some(pairs) => {
-                    Answer::Events(pairs.iter().map(|it| self.store.decode(it, true)).collect())
-                }
-                None => Answer::Silence,
-            },
-        )
+        Ok(match watch.receive(&self.store.progress, self.store.max_silence).await? {
+            Some(pairs) => {
+                Answer::Events(pairs.iter().map(|it| self.store.decode(it, true)).collect())
+            }
+            None => Answer::Silence,
+        })
     }
 
     async fn transact(&mut self, transaction: Transaction) -> Result<Answer, String> {
@@ -308,10 +299,8 @@ impl<'a> Link<'a> {
         let encode = |it| pb::RequestOp { request: Some(self.store.encode(&agent, it)) };
         let success = operations.into_iter().map(encode).collect();
         let compare = compare.into_iter().collect();
-        let request = pb::TxnRequest { compare, success, failure: Vec::new() }.encode_to_vec();
-        let connection = self.connect().await?;
-        let response: pb::TxnResponse =
-            limit(self.node, time, connection.request("KV", "Txn", &request)).await?;
+        let request = pb::TxnRequest { compare, success, failure: Vec::new() };
+        let response = self.link.call(&request, time).await?;
         if !response.succeeded {
             return Ok(Answer::Refused);
         }
@@ -321,29 +310,6 @@ impl<'a> Link<'a> {
             pairs.iter().map(|it| self.store.decode(it, warns)).collect(),
         ))
     }
-
-    async fn connect(&mut self) -> Result<Connection, String> {
-        if let Some(connection) = &self.connection {
-            return Ok(connection.clone());
-        }
-        let opened = limit(self.node, 2 * TIMEOUT, Connection::open(self.node, &self.store.access));
-        Ok(self.connection.insert(opened.await?).clone())
-    }
-}
-
-/// Gives a request for a node a time limit.
-pub(super) async fn limit<T>(
-    node: &str,
-    time: Duration,
-    request: impl Future<Output = Result<T, load::Failure>>,
-) -> Result<T, String> {
-    let silent = |_| format!("{node} has not answered in {time:?}");
-    timeout(time, request).await.map_err(silent)?.map_err(describe)
-}
-
-pub(super) fn describe(failure: load::Failure) -> String {
-    let (load::Failure::Refused(why) | load::Failure::Broken(why)) = failure;
-    why
 }
 
 /// Returns the bounds of the keys with a prefix that ends with a slash.

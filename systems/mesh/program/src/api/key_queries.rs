@@ -250,9 +250,9 @@ async fn follow(running: &Running, span: &Span, mut after: u64, news: &watch::Se
     let pool = &running.shared.pool;
     let progress = Progress::default();
     loop {
-        let turn = pool.turn();
+        let link = pool.client.current();
         let watch = async {
-            let Ok(mut follower) = pool.watch(&turn, span, after + 1).await else { return };
+            let Ok(mut follower) = pool.watch(&link, span, after + 1).await else { return };
             while let Ok(pairs) = follower.next(&progress).await {
                 if let Some(last) = pairs.last() {
                     let revision = last.mod_revision as u64;
@@ -262,7 +262,7 @@ async fn follow(running: &Running, span: &Span, mut after: u64, news: &watch::Se
         };
         tokio::select! {
             () = watch => {}
-            () = pool.ended(&turn) => {}
+            () = pool.client.abandoned(&link) => {}
         }
         sleep(PAUSE).await;
         // The next watch begins now, and the clients read what they may have missed.

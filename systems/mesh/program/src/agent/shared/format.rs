@@ -5,9 +5,9 @@
 //! line. Both numbers mean what they do [in the catalogue](crate::agent::store). Version 2 has
 //! added `version`, and gives external nodes and their instances the fields of version 3 there.
 
-use api::etcd::etcdserverpb as pb;
-use api::etcd::mvccpb::KeyValue;
 use bytes::Bytes;
+use etcd_client::mvccpb::KeyValue;
+use etcd_client::pb;
 use mesh::shared::{Condition, Row, Select, Span, Value, Write};
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request;

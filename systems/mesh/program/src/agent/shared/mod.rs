@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use etcd_client::Link;
 use mesh::Input;
 use mesh::shared::{Answer, COPIED, Call, Chore, Operation, Reply, Request, Row, Scope, Select};
 use mesh::shared::{Span, Step, Update, Value};
@@ -20,9 +21,9 @@ use tracing::{debug, info, warn};
 
 use super::Running;
 use super::follower::Progress;
-use super::store::{BACKOFF, Store, describe};
+use super::store::{BACKOFF, Store};
 pub use format::{FORMAT, decode_shared};
-use pool::{Pool, Turn, is_denial};
+use pool::{Pool, is_denial};
 
 /// The chores that run at a time.
 const MAX_CHORES: usize = 32;
@@ -80,13 +81,13 @@ impl Shared {
                 Step::Reply(revision, reply) => return Ok((revision, reply)),
                 Step::Fail(why) => return Err(why),
             };
-            let turn = self.pool.turn();
+            let link = self.pool.client.current();
             let is_read = matches!(call, Call::Read { .. });
             // A read need not wait for a node that another call has found to be silent.
             let answer = tokio::select! {
                 biased;
-                answer = self.pool.call(&turn, call, is_long) => answer,
-                () = self.pool.ended(&turn), if is_read && is_long => {
+                answer = self.pool.call(&link, call, is_long) => answer,
+                () = self.pool.client.abandoned(&link), if is_read && is_long => {
                     Answer::Failed("its node has failed".into())
                 }
             };
@@ -162,9 +163,9 @@ pub async fn follow(running: Arc<Running>) {
     let shared = &running.shared;
     let mut backoff = BACKOFF;
     loop {
-        let turn = shared.pool.turn();
-        let Err(why) = follow_turn(&running, &turn).await;
-        shared.pool.end(&turn);
+        let link = shared.pool.client.current();
+        let Err(why) = follow_node(&running, &link).await;
+        shared.pool.client.abandon(&link);
         if !is_denial(&why) {
             sleep(backoff.pause()).await;
             continue;
@@ -203,14 +204,14 @@ pub async fn watch_size(running: Arc<Running>) {
 }
 
 /// Reads everything at one node, and then follows its changes until it fails.
-async fn follow_turn(
+async fn follow_node(
     running: &Arc<Running>,
-    turn: &Arc<Turn>,
+    link: &Arc<Link>,
 ) -> Result<std::convert::Infallible, String> {
     let Shared { pool, is_loaded, progress, .. } = &running.shared;
     let copied = Span::prefix(COPIED);
     let read = async |select: Select, is_long| match pool
-        .call(turn, Call::Read { selects: vec![select], is_stale: false }, is_long)
+        .call(link, Call::Read { selects: vec![select], is_stale: false }, is_long)
         .await
     {
         Answer::Rows(revision, rows) => Ok((revision, rows)),
@@ -225,9 +226,9 @@ async fn follow_turn(
     running.input(Input::Shared(Update::Snapshot(rows)));
     running.shared.is_denied.store(false, Ordering::Relaxed);
     is_loaded.send_replace(true);
-    let mut follower = pool.watch(turn, &copied, revision + 1).await?;
+    let mut follower = pool.watch(link, &copied, revision + 1).await?;
     loop {
-        match follower.receive(progress, pool.max_silence).await.map_err(describe)? {
+        match follower.receive(progress, pool.max_silence).await? {
             Some(pairs) => {
                 pool.note_contact();
                 let rows = Vec::from_iter(pairs.iter().map(|pair| pool.layout.row(pair)));
@@ -237,7 +238,7 @@ async fn follow_turn(
             // A node that is cut off keeps its watches open, and sends nothing.
             None => _ = read(probe.clone(), false).await?,
         }
-        if !Arc::ptr_eq(turn, &pool.turn()) {
+        if !Arc::ptr_eq(link, &pool.client.current()) {
             return Err("another call has failed".into());
         }
     }

@@ -49,9 +49,7 @@ impl Access {
     /// Adds TLS with this configuration.
     #[must_use]
     pub fn with_config(self, config: &ClientConfig) -> Access {
-        let mut config = config.clone();
-        config.alpn_protocols = vec![b"h2".to_vec()];
-        Access { tls: Some(Arc::new(config).into()), ..self }
+        Access { tls: Some(Arc::new(config.clone()).into()), ..self }
     }
 }
 

@@ -6,22 +6,21 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::etcd::MESSAGE_HEADER;
 use api::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::Bytes;
+use grpc::client::{self, HTTP2, Responses};
+use grpc::{Error, frame};
+use h2::SendStream;
 use h2::client::SendRequest;
-use h2::{RecvStream, SendStream};
-use http::{HeaderMap, HeaderValue, Request};
-use percent_encoding::percent_decode_str;
+use http::HeaderValue;
 use prost::Message;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream, lookup_host};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{self, CertificateError};
 
-use crate::Access;
+use crate::access::Access;
+use crate::failure::Failure;
 
 /// The number of bytes that a server may send before a client has read them.
 const WINDOW: u32 = 8 << 20;
@@ -42,25 +41,12 @@ pub struct Connection {
 pub struct Stream {
     origin: Arc<str>,
     requests: SendStream<Bytes>,
-    /// The headers of the response. They have the status of a call that has failed at once.
-    headers: HeaderMap,
-    responses: RecvStream,
-    /// The bytes that have arrived after the last received message.
-    unread: BytesMut,
-}
-
-/// Why a request failed.
-#[derive(Debug)]
-pub enum Failure {
-    /// The server has refused it, for this reason.
-    Refused(String),
-    /// The connection is broken.
-    Broken(String),
+    responses: Responses,
 }
 
 impl Connection {
     /// Connects to `HOST:PORT` or to a URL, and logs in if there is a user.
-    /// The box keeps HTTP/2 in this crate; see [`crate::Task`].
+    /// The box keeps this code in this crate, because its caller may not be optimised.
     #[inline(never)]
     pub fn open<'a>(
         endpoint: &'a str,
@@ -83,10 +69,11 @@ impl Connection {
         let is_socket = scheme.starts_with("unix");
         let address = if is_socket { "localhost" } else { place.trim_end_matches('/') };
         let open = async {
-            match is_socket {
-                true => begin(UnixStream::connect(place).await?, address, tls).await,
-                false => begin(connect(address).await?, address, tls).await,
-            }
+            let stream: Box<dyn client::Stream> = match is_socket {
+                true => Box::new(UnixStream::connect(place).await?),
+                false => Box::new(connect(address).await?),
+            };
+            begin(stream, address, tls).await
         };
         let requests =
             open.await.map_err(|error| match error.get_ref().and_then(|it| it.downcast_ref()) {
@@ -105,9 +92,7 @@ impl Connection {
 
     /// Calls a method of the KV service, and waits until its whole response has arrived.
     pub async fn call(&self, method: &str, message: &[u8]) -> Result<(), Failure> {
-        let mut stream = self.begin_call("KV", method, message, true).await?;
-        while stream.read().await?.is_some() {}
-        Ok(())
+        self.begin_call("KV", method, message, true).await?.finish().await
     }
 
     /// Calls a method, and returns its response.
@@ -119,7 +104,7 @@ impl Connection {
     ) -> Result<R, Failure> {
         let mut stream = self.begin_call(service, method, message, true).await?;
         let response = stream.receive().await?;
-        while stream.read().await?.is_some() {}
+        stream.finish().await?;
         Ok(response)
     }
 
@@ -149,11 +134,8 @@ impl Connection {
         message: &[u8],
         is_last: bool,
     ) -> Result<Stream, Failure> {
-        let mut request = Request::post(format!("{}/etcdserverpb.{service}/{method}", self.origin))
-            .header("content-type", "application/grpc")
-            .header("te", "trailers")
-            .body(())
-            .expect("The address was connected to, so it is valid.");
+        let url = format!("{}/etcdserverpb.{service}/{method}", self.origin).try_into();
+        let mut request = client::head(url.expect("The address was connected to, so it is valid."));
         if let Some(token) = &self.token {
             request.headers_mut().insert("token", token.clone());
         }
@@ -162,63 +144,47 @@ impl Connection {
             request.headers_mut().insert(spans::HEADER, text);
         }
         let begin = async {
-            let mut ready = self.requests.clone().ready().await?;
-            let (response, mut requests) = ready.send_request(request, false)?;
-            requests.send_data(frame(message), is_last)?;
-            let (head, responses) = response.await?.into_parts();
-            let (origin, unread) = (self.origin.clone(), BytesMut::new());
-            Ok(Stream { origin, requests, headers: head.headers, responses, unread })
+            let first = frame::of(message).into();
+            let sent = client::send(self.requests.clone(), request, first, is_last);
+            let (response, requests) = sent.await?;
+            let responses = Responses::begin(response).await?;
+            Ok(Stream { origin: self.origin.clone(), requests, responses })
         };
-        begin.await.map_err(|error: h2::Error| broken(&self.origin, &error))
+        begin.await.map_err(|error| failure(&self.origin, error))
     }
 }
 
 impl Stream {
     /// Sends a further request.
     pub fn send(&mut self, request: &impl Message) -> Result<(), Failure> {
-        let sent = self.requests.send_data(frame(&request.encode_to_vec()), false);
+        let sent = self.requests.send_data(frame::of(&request.encode_to_vec()).into(), false);
         sent.map_err(|error| Failure::Refused(format!("the stream has ended: {error}")))
     }
 
     /// Returns the next response. Fails if the call ends before it.
     pub async fn receive<R: Message + Default>(&mut self) -> Result<R, Failure> {
-        loop {
-            let length = self.unread.get(1..MESSAGE_HEADER).map(|mut header| header.get_u32());
-            let end = length.map(|length| MESSAGE_HEADER + length as usize);
-            if let Some(end) = end.filter(|end| *end <= self.unread.len()) {
-                let message = self.unread.split_to(end).freeze().slice(MESSAGE_HEADER..);
-                return R::decode(message).map_err(|error| broken(&self.origin, &error));
+        match self.responses.messages.next(usize::MAX).await {
+            Ok(Some(next)) => R::decode(next.bytes).map_err(|error| broken(&self.origin, &error)),
+            Ok(None) | Err(Error::Truncated) => {
+                self.finish().await?;
+                Err(Failure::Refused("the stream has ended".into()))
             }
-            let piece = self.read().await?;
-            self.unread.put(piece.ok_or_else(|| Failure::Refused("the stream has ended".into()))?);
+            Err(error) => Err(failure(&self.origin, error)),
         }
     }
 
-    /// Returns the next piece of the responses, or `None` if the call has ended with success.
-    async fn read(&mut self) -> Result<Option<Bytes>, Failure> {
-        let broken = |error: h2::Error| broken(&self.origin, &error);
-        if let Some(piece) = self.responses.data().await.transpose().map_err(broken)? {
-            self.responses.flow_control().release_capacity(piece.len()).map_err(broken)?;
-            return Ok(Some(piece));
-        }
-        let trailers = self.responses.trailers().await.map_err(broken)?;
-        let status = trailers.as_ref().unwrap_or(&self.headers);
-        if status.get("grpc-status").is_some_and(|status| status == "0") {
-            return Ok(None);
-        }
-        let message = status.get("grpc-message").and_then(|text| text.to_str().ok());
-        let message = percent_decode_str(message.unwrap_or("the response has no status"));
-        Err(Failure::Refused(message.decode_utf8_lossy().into()))
+    /// Skips all further responses, and returns the status of the call.
+    async fn finish(&mut self) -> Result<(), Failure> {
+        self.responses.finish().await.map_err(|error| failure(&self.origin, error))
     }
 }
 
-/// Returns a message with the header of gRPC.
-fn frame(message: &[u8]) -> Bytes {
-    let mut frame = BytesMut::with_capacity(MESSAGE_HEADER + message.len());
-    frame.put_u8(0); // It is not compressed.
-    frame.put_u32(message.len() as u32);
-    frame.put_slice(message);
-    frame.freeze()
+fn failure(origin: &str, error: Error) -> Failure {
+    match error {
+        Error::Transport(error) => broken(origin, &error),
+        Error::Status(_, text) if !text.is_empty() => Failure::Refused(text),
+        _ => Failure::Refused("the response has no status".into()),
+    }
 }
 
 fn broken(origin: &str, error: &dyn Display) -> Failure {
@@ -240,24 +206,19 @@ async fn connect(host_and_port: &str) -> io::Result<TcpStream> {
 
 /// Begins HTTP/2 on a new connection, within TLS if there is a connector.
 async fn begin(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    mut stream: Box<dyn client::Stream>,
     address: &str,
     tls: Option<&TlsConnector>,
 ) -> io::Result<SendRequest<Bytes>> {
-    let Some(tls) = tls else { return begin_http2(stream).await.map_err(io::Error::other) };
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string());
-    let stream = tls.connect(name.map_err(io::Error::other)?, stream).await?;
-    begin_http2(stream).await.map_err(io::Error::other)
-}
-
-async fn begin_http2(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-) -> Result<SendRequest<Bytes>, h2::Error> {
-    let mut builder = h2::client::Builder::new();
-    builder.initial_window_size(WINDOW).initial_connection_window_size(WINDOW);
-    let (requests, connection) = builder.handshake(stream).await?;
+    if let Some(tls) = tls {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        stream = client::secure(stream, tls.clone(), host, HTTP2).await?;
+    }
+    let mut settings = h2::client::Builder::new();
+    settings.initial_window_size(WINDOW).initial_connection_window_size(WINDOW);
+    let (requests, driver) =
+        client::open(stream, &settings, None).await.map_err(io::Error::other)?;
     // The requests that fail report its error.
-    tokio::spawn(connection);
+    tokio::spawn(driver);
     Ok(requests)
 }
