@@ -92,3 +92,40 @@ impl Messages {
         Ok(std::mem::take(&mut self.begun).into())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use grpc_codec::frame;
+
+    use super::*;
+    use crate::{client, server};
+
+    #[tokio::test]
+    async fn a_reader_that_stops_waiting_after_every_byte_loses_nothing() {
+        let (near, far) = tokio::io::duplex(1 << 16);
+        let opened = client::open(Box::new(near), &h2::client::Builder::new(), Some(16));
+        let (sender, driver) = opened.await.unwrap();
+        tokio::spawn(driver);
+        let head = client::head("http://server/a.B/C".parse().unwrap());
+        let (_response, mut requests) =
+            client::send(sender, head, Bytes::new(), false).await.unwrap();
+        let settings = h2::server::Builder::new();
+        let mut connection = server::Connection::open(far, &settings, 16).await.unwrap();
+        let (request, _respond) = connection.accept().await.unwrap();
+        tokio::spawn(async move { connection.accept().await });
+        let mut messages = Messages::new(request.into_body(), None);
+        for message in [&b"first"[..], b"", b"third"] {
+            let mut received = None;
+            for byte in frame::of(message) {
+                requests.send_data(vec![byte].into(), false).unwrap();
+                assert!(received.is_none() && messages.has_more().await.unwrap());
+                tokio::select! {
+                    biased;
+                    next = messages.next(5) => received = next.unwrap(),
+                    () = async {} => {}
+                }
+            }
+            assert_eq!(received.unwrap().bytes, message);
+        }
+    }
+}

@@ -34,7 +34,7 @@ pub const CORES: &[Core] = &[
         system: "spanner",
         crates: &["systems/spanner/sql", "systems/spanner/bridge"],
     },
-    whole("tracing", &["systems/tracing/core"]),
+    whole("tracing", &["systems/tracing/core", "platform/grpc/codec"]),
     Core { name: "truetime", system: "spanner", crates: &["systems/spanner/time"] },
     whole("zookeeper", &["systems/zookeeper/core"]),
 ];

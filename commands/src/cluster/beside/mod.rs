@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use crate::cluster::up::UpFlags;
 use crate::print::print_notice;
 use children::{Output, PORTS_PER_NODE, Process};
 use serde_json::Value;
@@ -41,9 +42,26 @@ pub fn start_with(
     base_port: u16,
     flags: &[&str],
 ) -> Result<Process, String> {
-    let own = [format!("--nodes={NODES}"), format!("--base-port={base_port}")];
+    let up = UpFlags { nodes: NODES, data: data.into(), base_port, json: true, with_parent: true };
+    run_up(title, program, &up, flags, START_TIMEOUT, |_| {})
+}
+
+/// Runs `up` of a program with the nodes, the ports and the directory of `up`, and waits until its
+/// cluster serves. `on_exit` gets the reason if the program ends.
+///
+/// # Errors
+/// Returns why the cluster does not serve within the timeout.
+pub fn run_up(
+    title: &'static str,
+    program: &Path,
+    up: &UpFlags,
+    flags: &[&str],
+    timeout: Duration,
+    mut on_exit: impl FnMut(String) + Send + 'static,
+) -> Result<Process, String> {
+    let own = [format!("--nodes={}", up.nodes), format!("--base-port={}", up.base_port)];
     let mut arguments = Vec::from(["up", "--json", "--with-parent"].map(String::from));
-    arguments.extend(own.into_iter().chain([format!("--data={}", data.display())]));
+    arguments.extend(own.into_iter().chain([format!("--data={}", up.data.display())]));
     arguments.extend(flags.iter().map(ToString::to_string));
     arguments.extend_from_slice(crate::service::export::inherited());
     let (sender, outcome) = mpsc::channel();
@@ -58,11 +76,14 @@ pub fn start_with(
                 _ => {}
             }
         }
-        Output::Exited(exit) => _ = sender.send(Err(exit.to_string())),
+        Output::Exited(exit) => {
+            _ = sender.send(Err(exit.to_string()));
+            on_exit(exit.to_string());
+        }
     });
     let process = process.map_err(|error| error.to_string())?;
-    let silent = || Err(format!("it does not serve after {START_TIMEOUT:?}"));
-    outcome.recv_timeout(START_TIMEOUT).unwrap_or_else(|_| silent())?;
+    let silent = || Err(format!("it does not serve after {timeout:?}"));
+    outcome.recv_timeout(timeout).unwrap_or_else(|_| silent())?;
     Ok(process)
 }
 

@@ -9,10 +9,10 @@ use clap::value_parser;
 use commands::failure::Failure;
 use commands::file;
 use commands::system::Logins;
-use etcd_client::Access;
 use gfs_beside::{GfsAccount, GfsFlags, address};
 use net::Token;
 use node::tls::Credentials;
+use store_client::Access;
 
 use crate::jobs::{LockAccess, Services};
 

@@ -9,9 +9,9 @@ use api::etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseRevokeRequest,
 };
-use etcd_client::{Connection, Failure, Stream};
 use measure::{Measurement, run_clients};
 use prost::Message;
+use store_client::{Connection, Failure, Stream};
 
 use crate::measurement::{WRITERS, record};
 use crate::{Cluster, Pace, Task};

@@ -10,9 +10,9 @@ mod measurement;
 mod operation;
 mod watchers;
 
-pub use etcd_client::{Access, Connection, Failure, Stream};
 #[cfg(feature = "failover")]
 pub use failover::Ended;
 pub use measure::{Histogram, Measurement};
 pub use measurement::{Cluster, Load, Pace, Task};
 pub use operation::Operation;
+pub use store_client::{Access, Connection, Failure, Stream};

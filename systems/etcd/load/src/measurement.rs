@@ -7,9 +7,9 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use etcd_client::{Connection, Failure};
 use measure::{Measurement, Round, run_clients};
 use model::Random;
+use store_client::{Connection, Failure};
 
 use crate::{Access, Operation};
 

@@ -36,6 +36,40 @@ const APART: &[(&str, &[&str])] = &[
     ("synod-etcd", &["exhibit", "simulator", "checker", "histories", "draw", "protocols"]),
 ];
 
+/// Crates that other systems may use, whose released directories are not `client` or `model`.
+const CLIENTS_AND_MODELS: &[&str] = &[
+    "systems/bigtable/api",  // has the client
+    "systems/bigtable/rows", // the data model, and the client's types
+    "systems/gfs/beside",    // the client's flags
+    "systems/gfs/names",     // the model's namespace
+    "systems/rpc/runtime",   // the library with which any program uses RPC
+    "systems/rpc/xdr",       // the crate that generated stubs name
+];
+
+/// The one crate that uses the cores of other systems: it simulates them together.
+const STACK: &str = "systems/percolator/stack";
+
+#[test]
+fn a_system_uses_only_the_clients_and_models_of_others() {
+    fn system(of: &Crate) -> Option<&str> {
+        of.folder.strip_prefix("systems/")?.split('/').next()
+    }
+    let (crates, mut violations) = (crates(), Vec::new());
+    for user in crates.iter().filter(|user| system(user).is_some()) {
+        for used in crates.iter().filter(|used| user.dependencies.contains(&used.name)) {
+            let is_allowed = system(used).is_none_or(|other| Some(other) == system(user))
+                || used.folder.ends_with("/client")
+                || used.folder.ends_with("/model")
+                || CLIENTS_AND_MODELS.contains(&used.folder.as_str())
+                || (user.folder == STACK && used.folder.ends_with("/core"));
+            if !is_allowed {
+                violations.push(format!("{} uses {}", user.folder, used.folder));
+            }
+        }
+    }
+    report(&violations);
+}
+
 #[test]
 fn dependencies_point_down() {
     let crates = crates();

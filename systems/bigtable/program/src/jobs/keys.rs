@@ -2,11 +2,11 @@
 
 use bigtable::database::{Comparison, Operation, StoredKey, Transacted, Transaction};
 use bytes::Bytes;
-use etcd_client::mvccpb::KeyValue;
-use etcd_client::pb;
-use etcd_client::pb::compare::{CompareResult, CompareTarget, TargetUnion};
-use etcd_client::pb::request_op::Request;
-use etcd_client::pb::response_op::Response;
+use store_client::mvccpb::KeyValue;
+use store_client::pb;
+use store_client::pb::compare::{CompareResult, CompareTarget, TargetUnion};
+use store_client::pb::request_op::Request;
+use store_client::pb::response_op::Response;
 
 pub fn encode(transaction: Transaction) -> pb::TxnRequest {
     pb::TxnRequest {

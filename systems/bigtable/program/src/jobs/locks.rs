@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bigtable::database::{Error, ErrorKind, LockRequest, Response};
-use etcd_client::{Access, Client, Failure, Link, Request, pb};
+use store_client::{Access, Client, Failure, Link, Request, pb};
 
 use super::keys;
 

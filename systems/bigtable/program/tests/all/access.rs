@@ -9,9 +9,9 @@ use std::process::Command;
 
 use bigtable_api::ClientOptions;
 use bigtable_rows::{Code, Request};
-use etcd_client::pb;
 use gfs_client::Config;
 use node::tls::Credentials;
+use store_client::pb;
 use tempfile::{TempDir, tempdir};
 use testkit::{Cluster, free_ports, wait_for};
 

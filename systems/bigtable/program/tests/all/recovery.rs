@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use etcd_client::pb::{DeleteRangeRequest, DeleteRangeResponse};
+use store_client::pb::{DeleteRangeRequest, DeleteRangeResponse};
 use testkit::Running;
 
 use crate::support::{Caller, Services, run, serve, start_locks, tablets, values, write_request};

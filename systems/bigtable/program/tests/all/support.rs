@@ -8,9 +8,9 @@ use std::time::Duration;
 use bigtable_api::{Client, ClientOptions};
 use bigtable_rows::{Error, Mutation, Read, Request, Response, Row, RowMutation, RowSet, Schema};
 use bytes::Bytes;
-use etcd_client::pb::{PutRequest, PutResponse, RangeRequest, RangeResponse};
 use prost::Message;
 use serde_json::Value;
+use store_client::pb::{PutRequest, PutResponse, RangeRequest, RangeResponse};
 use testkit::{Cluster, DEADLINE, Running, free_ports, wait_for};
 use tokio::runtime::Runtime;
 
@@ -97,8 +97,8 @@ impl Services {
         request: &impl Message,
     ) -> R {
         commands::program::runtime().unwrap().block_on(async {
-            let (address, access) = (self.locks.endpoint(0), etcd_client::Access::default());
-            let connection = etcd_client::Connection::open(&address, &access).await.unwrap();
+            let (address, access) = (self.locks.endpoint(0), store_client::Access::default());
+            let connection = store_client::Connection::open(&address, &access).await.unwrap();
             connection.request(service, method, &request.encode_to_vec()).await.unwrap()
         })
     }

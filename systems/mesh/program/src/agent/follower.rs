@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use etcd_client::mvccpb::KeyValue;
-use etcd_client::{Failure, Link, Stream, pb};
 use pb::watch_request::RequestUnion;
+use store_client::mvccpb::KeyValue;
+use store_client::{Failure, Link, Stream, pb};
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 

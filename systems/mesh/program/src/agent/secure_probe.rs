@@ -4,14 +4,14 @@ use std::error::Error;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use etcd_client::health::health_check_response::ServingStatus;
-use etcd_client::health::{HealthCheckRequest, HealthCheckResponse};
 use grpc::client::{self, Responses, Stream};
 use grpc::frame;
 use hyper::Uri;
 use mesh::HttpOptions;
 use node::tls::{Credentials, explain_io};
 use prost::Message;
+use store_client::health::health_check_response::ServingStatus;
+use store_client::health::{HealthCheckRequest, HealthCheckResponse};
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::ClientConfig;
 

@@ -21,14 +21,14 @@ use std::time::Duration;
 use clap::Args;
 use commands::failure::Failure;
 use commands::file;
-use etcd_client::mvccpb::KeyValue;
-use etcd_client::{Access, Link, pb};
 use mesh::store::{Answer, Client, Operation, Pair, Removal, Step, Transaction, Value};
 use mesh::{Input, Instance, StoreRequest};
 use net::Backoff;
 use pb::request_op::Request::{self, RequestDeleteRange, RequestPut, RequestRange};
 use serde::{Deserialize, Serialize};
 use spans::{Context, Kind, Span};
+use store_client::mvccpb::KeyValue;
+use store_client::{Access, Link, pb};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::sleep;
 

@@ -1,19 +1,19 @@
 //! `up`: runs a Bigtable, and creates the tables of the examples.
 
-use std::sync::mpsc;
 use std::time::Duration;
 
-use children::{Output, PORTS_PER_NODE, Process};
+use children::{PORTS_PER_NODE, Process};
 use clap::Args;
+use commands::cluster::beside;
 use commands::cluster::up::UpFlags;
 use commands::failure::Failure;
 use commands::installed;
-use commands::print::{print_notice, print_or_continue};
+use commands::print::print_or_continue;
 use commands::program::runtime;
-use commands::service::export::{self, ExportFlags};
+use commands::service::export::ExportFlags;
 use commands::service::lifetime::Lifetime;
 use percolator_client::{Bigtable, BigtableOptions, Client, Settings};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::oneshot;
 
 use super::fail;
@@ -21,7 +21,7 @@ use super::fail;
 const PORT: u16 = 8086;
 
 /// The time in which Bigtable and all that it stands on must start.
-const PATIENCE: Duration = Duration::from_secs(180);
+const START_TIMEOUT: Duration = Duration::from_secs(180);
 
 #[derive(Args)]
 #[command(
@@ -77,28 +77,13 @@ impl LocalBigtable {
         flags.check_ports()?;
         let missing = || Failure::new(installed::describe_missing("synod-bigtable"));
         let program = installed::system("bigtable").ok_or_else(missing)?;
-        let UpFlags { nodes, data, base_port, .. } = flags;
-        let words = format!("up --json --with-parent --nodes={nodes} --base-port={base_port}");
-        let mut arguments = Vec::from_iter(words.split(' ').map(String::from));
-        arguments.push(format!("--data={}", data.display()));
-        arguments.extend_from_slice(export::inherited());
-        let ((ready, is_ready), (end, mut ended)) = (mpsc::channel(), oneshot::channel());
+        let (end, ended) = oneshot::channel();
         let mut end = Some(end);
-        let listen = move |output| match output {
-            Output::Exited(exit) => _ = end.take().map(|end| end.send(exit.to_string())),
-            Output::Line(line) => match serde_json::from_str::<Value>(&line).unwrap_or_default() {
-                event if event["event"] == "ready" => _ = ready.send(()),
-                event if event["event"] == "ended" => print_notice(format!("Bigtable: {event}")),
-                _ => {}
-            },
-        };
-        let refuse = |why: String| Failure::new(format!("cannot start Bigtable: {why}"));
-        let process = Process::spawn(&program, &arguments, listen);
-        let process = process.map_err(|error| refuse(error.to_string()))?;
-        if is_ready.recv_timeout(PATIENCE).is_err() {
-            return Err(refuse(ended.try_recv().unwrap_or(format!("no answer in {PATIENCE:?}"))));
-        }
-        let ports = (0..*nodes).map(|node| base_port + PORTS_PER_NODE * node);
+        let on_exit = move |why| _ = end.take().map(|end| end.send(why));
+        let process = beside::run_up("Bigtable", &program, flags, &[], START_TIMEOUT, on_exit);
+        let process =
+            process.map_err(|why| Failure::new(format!("cannot start Bigtable: {why}")))?;
+        let ports = (0..flags.nodes).map(|node| flags.base_port + PORTS_PER_NODE * node);
         let servers = ports.map(|port| format!("127.0.0.1:{port}")).collect();
         Ok(LocalBigtable { servers, ended, _process: process })
     }

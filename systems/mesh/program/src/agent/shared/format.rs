@@ -6,13 +6,13 @@
 //! added `version`, and gives external nodes and their instances the fields of version 3 there.
 
 use bytes::Bytes;
-use etcd_client::mvccpb::KeyValue;
-use etcd_client::pb;
 use mesh::shared::{Condition, Row, Select, Span, Value, Write};
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request;
 use pb::response_op::Response;
 use serde::{Deserialize, Serialize};
+use store_client::mvccpb::KeyValue;
+use store_client::pb;
 
 /// The newest version of the values.
 pub const FORMAT: u64 = 2;

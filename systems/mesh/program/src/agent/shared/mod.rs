@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use etcd_client::Link;
 use mesh::Input;
 use mesh::shared::{Answer, COPIED, Call, Chore, Operation, Reply, Request, Row, Scope, Select};
 use mesh::shared::{Span, Step, Update, Value};
 use node::request_queue::lock;
+use store_client::Link;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};

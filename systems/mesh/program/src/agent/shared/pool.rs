@@ -4,9 +4,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use etcd_client::{Client, Failure, Link, pb};
 use mesh::shared::{Answer, Call, Span};
 use node::request_queue::lock;
+use store_client::{Client, Failure, Link, pb};
 use tokio::time::{Instant, sleep_until};
 
 use super::format::{Layout, is_conflict};
