@@ -26,7 +26,7 @@ pub const CORES: &[Core] = &[
     whole("mesh", &["systems/mesh/core"]),
     whole("nfs", &["systems/nfs/core"]),
     whole("percolator", &["systems/percolator/core"]),
-    whole("rpc", &["systems/rpc/core"]),
+    whole("rpc", &["systems/rpc/core", "platform/onc"]),
     Core { name: "sidecar", system: "mesh", crates: &["systems/mesh/policy"] },
     whole("spanner", &["systems/spanner/core", "platform/groups"]),
     Core {
@@ -34,7 +34,7 @@ pub const CORES: &[Core] = &[
         system: "spanner",
         crates: &["systems/spanner/sql", "systems/spanner/bridge"],
     },
-    whole("tracing", &["systems/tracing/core"]),
+    whole("tracing", &["systems/tracing/core", "platform/grpc/codec"]),
     Core { name: "truetime", system: "spanner", crates: &["systems/spanner/time"] },
     whole("zookeeper", &["systems/zookeeper/core"]),
 ];

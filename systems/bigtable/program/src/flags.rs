@@ -10,9 +10,9 @@ use commands::failure::Failure;
 use commands::file;
 use commands::system::Logins;
 use gfs_beside::{GfsAccount, GfsFlags, address};
-use load::Access;
 use net::Token;
 use node::tls::Credentials;
+use store_client::Access;
 
 use crate::jobs::{LockAccess, Services};
 

@@ -7,11 +7,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 
-use api::etcd::etcdserverpb as pb;
 use bigtable_api::ClientOptions;
 use bigtable_rows::{Code, Request};
 use gfs_client::Config;
 use node::tls::Credentials;
+use store_client::pb;
 use tempfile::{TempDir, tempdir};
 use testkit::{Cluster, free_ports, wait_for};
 

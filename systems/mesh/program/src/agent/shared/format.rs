@@ -5,14 +5,14 @@
 //! line. Both numbers mean what they do [in the catalogue](crate::agent::store). Version 2 has
 //! added `version`, and gives external nodes and their instances the fields of version 3 there.
 
-use api::etcd::etcdserverpb as pb;
-use api::etcd::mvccpb::KeyValue;
 use bytes::Bytes;
 use mesh::shared::{Condition, Row, Select, Span, Value, Write};
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request;
 use pb::response_op::Response;
 use serde::{Deserialize, Serialize};
+use store_client::mvccpb::KeyValue;
+use store_client::pb;
 
 /// The newest version of the values.
 pub const FORMAT: u64 = 2;
