@@ -2,6 +2,7 @@
 //!
 //! - [`table`] has the format of SSTables, and the cache of their blocks.
 //! - [`tree`] keeps versions of keys in a memtable above such files.
+//! - [`engine`] decides when the trees of a node are flushed, merged, scrubbed and repaired.
 //!
 //! Nothing here waits for a disk while a process handles an event. **A read names the blocks that
 //! it lacks, and runs again when they have arrived.** Whatever touches files is a value that the
@@ -9,8 +10,11 @@
 //!
 //! The tree has no log. Its owner logs each write, each seal and the result of each flush, and
 //! replays them without reading a file.
+//!
+//! Spanner and Dynamo use all three parts. Bigtable uses only the tables and their cache.
 #![no_std]
 extern crate alloc;
 
+pub mod engine;
 pub mod table;
 pub mod tree;

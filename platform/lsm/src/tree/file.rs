@@ -91,6 +91,11 @@ impl File {
         self.id
     }
 
+    /// Returns the keys that count.
+    pub fn keys(&self) -> &Bounds {
+        &self.keys
+    }
+
     /// Returns the bytes of the whole file on the disk.
     pub fn length(&self) -> u64 {
         self.index.end + FOOTER_BYTES

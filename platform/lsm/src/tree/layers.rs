@@ -57,6 +57,11 @@ impl Flushed {
 }
 
 impl Tree {
+    /// Creates a tree that has only one file.
+    pub fn of_file(file: &File) -> Tree {
+        Tree { files: Vec::from([file.clone()]), ..Tree::default() }
+    }
+
     /// Returns the size of its versions as a memtable counts it. That is an upper bound if it
     /// shares a file.
     pub fn size(&self) -> u64 {

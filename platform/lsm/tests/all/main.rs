@@ -1,6 +1,7 @@
 //! A tree beside a plain map, on a disk that loses power, fills up and rots.
 
 mod model_tree;
+mod simulation;
 
 use std::ops::ControlFlow;
 

@@ -1,0 +1,106 @@
+//! All that touches files. Other threads run it, or the simulator does.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
+
+use files::Files;
+
+use crate::table::Block;
+use crate::tree::{
+    self, BlockId, Fetch, File, FileId, Flush, FlushError, Flushed, Position, Stream, Tree,
+    Unreadable,
+};
+
+/// A job of the owner that only reads files.
+pub trait Read {
+    /// Its result.
+    type Output;
+
+    /// Returns the files that must stay until it has ended.
+    fn files(&self) -> &[File];
+
+    /// Returns whether it may take so long that other reads should overtake it.
+    fn is_long(&self) -> bool {
+        false
+    }
+
+    /// Reads the files.
+    ///
+    /// # Errors
+    /// Fails if one cannot be read.
+    fn run(&self, files: &impl Files) -> Result<Self::Output, Unreadable>;
+}
+
+/// Work on files.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum Job<R> {
+    /// Removes all files but these. It is the first job after a start.
+    Tidy(BTreeSet<FileId>),
+    /// Writes a file.
+    Flush(Box<Flush>),
+    /// Removes files.
+    Remove(Vec<FileId>),
+    /// Reads blocks for the cache.
+    Fetch(Fetch),
+    /// Reads the parts that trees have of a suspect file.
+    Reread(FileId, Vec<File>),
+    /// Runs a read of the owner.
+    Read(R),
+}
+
+/// The result of a job.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum Outcome<O> {
+    /// The files that should exist and do not.
+    Tidied(Vec<FileId>),
+    /// The result of a flush, and the index of the new file with its offset.
+    Flushed(Flushed, Option<(u64, Block)>),
+    /// The blocks of a fetch.
+    Fetched(Vec<(BlockId, Block)>),
+    /// The result of the owner's read.
+    Read(O),
+    /// A removal or a reread has succeeded.
+    Done,
+    /// A file cannot be read.
+    Unreadable(Unreadable),
+    /// The disk has failed in another way.
+    Failed(files::Error),
+}
+
+impl<R: Read> Job<R> {
+    /// Returns whether it writes or removes files.
+    pub fn changes_files(&self) -> bool {
+        matches!(self, Job::Tidy(_) | Job::Flush(_) | Job::Remove(_))
+    }
+
+    /// Runs it, and waits for the disk.
+    pub fn run(&self, files: &mut impl Files) -> Outcome<R::Output> {
+        match self {
+            Job::Tidy(ids) => tree::tidy(ids, files).map_or_else(Outcome::Failed, Outcome::Tidied),
+            Job::Flush(flush) => match flush.run(files) {
+                Ok((flushed, index)) => Outcome::Flushed(flushed, index),
+                Err(FlushError::Read(unreadable)) => Outcome::Unreadable(unreadable),
+                Err(FlushError::Write(error)) => Outcome::Failed(error),
+            },
+            Job::Remove(ids) => {
+                tree::remove(ids, files).map_or_else(Outcome::Failed, |()| Outcome::Done)
+            }
+            Job::Fetch(it) => it.run(files).map_or_else(Outcome::Unreadable, Outcome::Fetched),
+            Job::Reread(_, parts) => {
+                reread(parts, files).map_or_else(Outcome::Unreadable, |()| Outcome::Done)
+            }
+            Job::Read(read) => read.run(files).map_or_else(Outcome::Unreadable, Outcome::Read),
+        }
+    }
+}
+
+fn reread(parts: &[File], files: &impl Files) -> Result<(), Unreadable> {
+    for tree in parts.iter().map(Tree::of_file) {
+        Stream::new(&tree, Position::FIRST).run(files, |_| ControlFlow::Continue(()))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,343 @@
+//! Decides what happens to the files of one node's trees, and when.
+//!
+//! - The *owner* is the process that has the trees, their log and an [`Engine`].
+//! - A *job* is work on files. The owner gives it to a thread, and its outcome to the engine.
+//! - A *flush* writes a memtable and some files to one file. A *merge* is a flush of all files.
+//! - The node is *congested* while flushes are so far behind that writers must wait.
+//! - A file is *suspect* after a read of it has failed, and *damaged* once a second read has.
+//! - The *scrub* reads all files in the background, so that damage shows while other copies last.
+//!
+//! The engine has no tree and no log, because an owner's records also split, send and patch its
+//! trees. So the owner names the trees in each call, and keeps three rules:
+//! 1. It logs each seal before [`Engine::begin_flush`], and the result at [`Event::Flushed`].
+//! 2. It [removes](Engine::remove) unused files only once all its earlier records are durable.
+//! 3. It runs the jobs that [change files](Job::changes_files) one at a time, in their order.
+//!
+//! A crash then loses no version. **The engine never removes a file that a tree has, however it
+//! fails to read it.** An error may pass, and the other blocks may be the last copies of their
+//! versions. Only the owner knows whether another node can replace them.
+//!
+//! If a flush cannot write, its versions stay in memory and in the log, and it is repeated after a
+//! pause. A full disk causes no congestion, because the deletions that free it must get through.
+
+mod damage;
+mod flushing;
+mod job;
+mod scrub;
+
+use alloc::collections::btree_map::Entry;
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::mem;
+
+use crate::table::{Block, Cache};
+use crate::tree::{BlockId, Fetch, File, FileId, Flushed, Retention};
+pub use damage::Repair;
+use damage::Suspects;
+use flushing::Flushing;
+pub use flushing::{Candidate, Input, Plan};
+pub use job::{Job, Outcome, Read};
+use scrub::Scrub;
+pub use scrub::{Check, Checked, Place};
+
+/// The short reads that may overtake a long one.
+const MAX_OVERTAKING_READS: usize = 256;
+
+/// The storage engine. `T` names a tree, `W` holds those who wait for a block, and `R` is a read of
+/// the owner.
+///
+/// Invariant: once the first job has succeeded, each file on the disk is in `files`, or a job
+/// writes or removes it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Engine<T, W, R> {
+    limits: Limits,
+    now: u64,
+    counts: Counts,
+    /// The files that may exist, with their lengths.
+    files: BTreeMap<FileId, u64>,
+    /// The number of the owner's reads that need each file.
+    readers: BTreeMap<FileId, usize>,
+    has_removal_failed: bool,
+    cache: Cache<FileId>,
+    /// The first block of each unfinished fetch.
+    awaited: BTreeMap<BlockId, W>,
+    /// The jobs that no thread has taken.
+    changes: VecDeque<Job<R>>,
+    reads: VecDeque<Job<R>>,
+    long_reads: VecDeque<Job<R>>,
+    overtaking_reads: usize,
+    flushing: Flushing<T>,
+    suspects: Suspects,
+    scrub: Scrub<T>,
+}
+
+/// The sizes of an engine in bytes, and its times in ticks. The owner sets each.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct Limits {
+    /// The size of all memtables above which one is flushed.
+    pub flush_bytes: u64,
+    /// Their size above which merges wait.
+    pub urgent_bytes: u64,
+    /// Their size above which writers wait.
+    pub congestion_bytes: u64,
+    /// The capacity of the block cache.
+    pub cache_bytes: u64,
+    /// The size of a block before compression.
+    pub block_bytes: usize,
+    /// The most files of similar size that join a memtable.
+    pub similar_files: usize,
+    /// The pause after a flush that cannot write.
+    pub flush_pause: u64,
+    /// The bytes that the scrub reads in a tick.
+    pub scrub_bytes: u64,
+    /// The least time from the beginning of one scrub to that of the next.
+    pub scrub_period: u64,
+    /// The least time between two repairs of a file.
+    pub min_repair_pause: u64,
+    /// The most time between those.
+    pub max_repair_pause: u64,
+}
+
+/// The work of an engine since its start.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct Counts {
+    /// The bytes of the files that it has written.
+    pub flushed_bytes: u64,
+    /// The blocks that it has fetched.
+    pub fetched_blocks: u64,
+    /// The bytes that the scrub has read.
+    pub scrubbed_bytes: u64,
+    /// The times that congestion has begun.
+    pub stalls: u64,
+}
+
+/// The end of a job, as the owner continues it.
+#[non_exhaustive]
+pub enum Event<T, W, R: Read> {
+    /// A file is durable. If it replaces all layers, the rule by which it lacks versions follows.
+    Flushed(T, Flushed, Option<Retention>),
+    /// The flush to this file has failed. Its memtable stays sealed.
+    FlushFailed(Plan<T>, FileId),
+    /// The fetch of a block has brought it and some later ones, or has failed for a reason.
+    Fetched(BlockId, W, Result<Vec<(BlockId, Block)>, String>),
+    /// A read has ended. It has no result if it has failed.
+    Read(R, Option<R::Output>),
+    /// The owner has nothing to do.
+    None,
+}
+
+/// News for the operator. Each reason is a phrase.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Notice {
+    /// Files cannot be read. The owner [suspects](Engine::suspect) those that a tree still has.
+    Unreadable(Vec<FileId>, String),
+    /// A suspect file is intact.
+    Intact(FileId),
+    /// Flushes have begun to fail.
+    Unwritable(String),
+    /// The files cannot be listed, opened or removed.
+    Unusable(String),
+}
+
+impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
+    /// Creates an engine without files.
+    pub fn new(limits: Limits) -> Self {
+        Engine {
+            limits,
+            now: 0,
+            counts: Counts::default(),
+            files: BTreeMap::new(),
+            readers: BTreeMap::new(),
+            has_removal_failed: false,
+            cache: Cache::default(),
+            awaited: BTreeMap::new(),
+            changes: VecDeque::new(),
+            reads: VecDeque::new(),
+            long_reads: VecDeque::new(),
+            overtaking_reads: 0,
+            flushing: Flushing::new(),
+            suspects: Suspects::default(),
+            scrub: Scrub::new(),
+        }
+    }
+
+    /// Takes the files of the recovered trees, and removes all others. The log must be durable.
+    pub fn start<'a>(&mut self, files: impl Iterator<Item = &'a File>) {
+        self.files.extend(files.map(|file| (file.id(), file.length())));
+        self.changes.push_back(Job::Tidy(self.files.keys().copied().collect()));
+    }
+
+    /// Lets a tick pass.
+    pub fn tick(&mut self) {
+        self.now += 1;
+        self.scrub.debt = self.scrub.debt.saturating_sub(self.limits.scrub_bytes);
+    }
+
+    /// Returns its work since its start.
+    pub fn counts(&self) -> Counts {
+        self.counts
+    }
+
+    /// Returns the length of each file.
+    pub fn file_lengths(&self) -> impl ExactSizeIterator<Item = u64> {
+        self.files.values().copied()
+    }
+
+    /// Returns the block cache.
+    pub fn cache(&self) -> &Cache<FileId> {
+        &self.cache
+    }
+
+    /// Fetches blocks into the cache, unless that has begun. Returns those who wait for them.
+    pub fn fetch(&mut self, fetch: Fetch) -> &mut W {
+        let entry = self.awaited.entry(fetch.first());
+        if matches!(entry, Entry::Vacant(_)) {
+            self.reads.push_back(Job::Fetch(fetch));
+        }
+        entry.or_default()
+    }
+
+    /// Begins a read. Its files stay until it has ended.
+    pub fn read(&mut self, read: R) {
+        for file in read.files() {
+            *self.readers.entry(file.id()).or_default() += 1;
+        }
+        let queue = if read.is_long() { &mut self.long_reads } else { &mut self.reads };
+        queue.push_back(Job::Read(read));
+    }
+
+    /// Returns the files that neither the owner nor a read needs.
+    pub fn unused_files(&self, used: impl Iterator<Item = FileId>) -> Vec<FileId> {
+        let used = BTreeSet::from_iter(used.chain(self.readers.keys().copied()));
+        self.files.keys().copied().filter(|file| !used.contains(file)).collect()
+    }
+
+    /// Removes unused files. If that fails, they are among the unused files again.
+    pub fn remove(&mut self, files: Vec<FileId>) {
+        for file in &files {
+            assert!(!self.readers.contains_key(file), "No read begins in an unused file.");
+            self.files.remove(file);
+            self.clear_suspicion(*file);
+        }
+        self.cache.forget(files.iter().copied());
+        self.changes.push_back(Job::Remove(files));
+    }
+
+    /// Returns the next job. One that only reads needs an idle thread.
+    pub fn next_job(&mut self, has_idle_thread: bool) -> Option<Job<R>> {
+        if !self.changes.is_empty() || !has_idle_thread {
+            return self.changes.pop_front();
+        }
+        if self.reads.is_empty() || self.overtaking_reads >= MAX_OVERTAKING_READS {
+            self.overtaking_reads = 0;
+            return self.long_reads.pop_front();
+        }
+        self.overtaking_reads += usize::from(!self.long_reads.is_empty());
+        self.reads.pop_front()
+    }
+
+    /// Takes the outcome of a job. The owner handles the notice first.
+    pub fn end_job(
+        &mut self,
+        job: Job<R>,
+        outcome: Outcome<R::Output>,
+    ) -> (Option<Notice>, Event<T, W, R>) {
+        match (job, outcome) {
+            (Job::Flush(flush), outcome) => self.end_flush(&flush, outcome),
+            (Job::Fetch(fetch), outcome) => self.end_fetch(fetch.first(), outcome),
+            (Job::Read(read), outcome) => self.end_read(read, outcome),
+            (Job::Reread(file, _), outcome) => (self.end_reread(file, &outcome), Event::None),
+            (Job::Remove(files), outcome) => (self.end_removal(files, &outcome), Event::None),
+            (Job::Tidy(_), Outcome::Tidied(missing)) => (notice_of_missing(missing), Event::None),
+            (Job::Tidy(_), outcome) => (outcome.notice(), Event::None),
+        }
+    }
+
+    fn end_fetch(
+        &mut self,
+        first @ (file, _): BlockId,
+        outcome: Outcome<R::Output>,
+    ) -> (Option<Notice>, Event<T, W, R>) {
+        let waiters = self.awaited.remove(&first).expect("A fetch ends once.");
+        let Outcome::Fetched(blocks) = outcome else {
+            let reason = outcome.reason();
+            let notice = Notice::Unreadable(Vec::from([file]), reason.clone());
+            return (Some(notice), Event::Fetched(first, waiters, Err(reason)));
+        };
+        self.counts.fetched_blocks += blocks.len() as u64;
+        if self.files.contains_key(&file) {
+            for (id, block) in &blocks {
+                self.cache.insert(*id, block.clone(), self.limits.cache_bytes);
+            }
+        }
+        (None, Event::Fetched(first, waiters, Ok(blocks)))
+    }
+
+    fn end_read(
+        &mut self,
+        read: R,
+        outcome: Outcome<R::Output>,
+    ) -> (Option<Notice>, Event<T, W, R>) {
+        for file in read.files() {
+            let count = self.readers.remove(&file.id()).expect("A read holds its files.");
+            if count > 1 {
+                self.readers.insert(file.id(), count - 1);
+            }
+        }
+        match outcome {
+            Outcome::Read(result) => (None, Event::Read(read, Some(result))),
+            _ => (outcome.notice(), Event::Read(read, None)),
+        }
+    }
+
+    fn end_removal(&mut self, files: Vec<FileId>, outcome: &Outcome<R::Output>) -> Option<Notice> {
+        let notice = outcome.notice();
+        if notice.is_some() {
+            self.files.extend(files.into_iter().map(|file| (file, 0)));
+        }
+        let had_failed = mem::replace(&mut self.has_removal_failed, notice.is_some());
+        if had_failed { None } else { notice }
+    }
+}
+
+impl<O> Outcome<O> {
+    /// Returns the notice of a failure.
+    fn notice(&self) -> Option<Notice> {
+        match self {
+            Outcome::Unreadable(it) => Some(Notice::Unreadable([it.file].into(), self.reason())),
+            Outcome::Failed(_) => Some(Notice::Unusable(self.reason())),
+            _ => None,
+        }
+    }
+
+    fn reason(&self) -> String {
+        match self {
+            Outcome::Unreadable(why) => why.to_string(),
+            Outcome::Failed(error) => describe(error),
+            _ => unreachable!("A job has its own outcome, or fails."),
+        }
+    }
+}
+
+/// Returns the reason for a failure of the disk as a phrase.
+pub fn describe(error: &files::Error) -> String {
+    match error {
+        files::Error::Missing => "the directory of the data files is missing".into(),
+        files::Error::Full => "the disk is full".into(),
+        files::Error::Failed(why) => why.clone(),
+    }
+}
+
+fn notice_of_missing(files: Vec<FileId>) -> Option<Notice> {
+    let first = files.first()?;
+    let reason = match files.len() - 1 {
+        0 => format!("the file {first} is missing"),
+        others => format!("the file {first} and {others} more are missing"),
+    };
+    Some(Notice::Unreadable(files, reason))
+}
