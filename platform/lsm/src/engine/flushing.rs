@@ -156,6 +156,7 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         outcome: Outcome<R::Output>,
     ) -> (Option<Notice>, Event<T, W, R>) {
         let plan = self.flushing.running.take().expect("A flush ends once.");
+        let mut event = Event::FlushFailed;
         let notice = match outcome {
             Outcome::Flushed(flushed, index) => {
                 self.flushing.failure = None;
@@ -169,6 +170,9 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
             }
             Outcome::Failed(error) => {
                 self.flushing.pause_until = self.now + self.limits.flush_pause;
+                if plan.input == Input::AllFiles {
+                    event = Event::MergePostponed(flush.id());
+                }
                 let notice = Notice::Unwritable(describe(&error));
                 self.flushing.failure.replace(error).is_none().then_some(notice)
             }
@@ -176,7 +180,7 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         };
         // It may have left a part of its file, which no record names. The log needs the room.
         self.remove(Vec::from([flush.id()]));
-        (notice, Event::FlushFailed(plan, flush.id()))
+        (notice, event)
     }
 
     /// Returns the next merge in a round over the trees, so that a failing one delays no other.

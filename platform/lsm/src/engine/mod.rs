@@ -120,8 +120,10 @@ pub struct Counts {
 pub enum Event<T, W, R: Read> {
     /// A file is durable. If it replaces all layers, the rule by which it lacks versions follows.
     Flushed(T, Flushed, Option<Retention>),
-    /// The flush to this file has failed. Its memtable stays sealed.
-    FlushFailed(Plan<T>, FileId),
+    /// A flush has failed. Its memtable stays sealed.
+    FlushFailed,
+    /// The same for a merge that could not write this file. It is still worth an attempt.
+    MergePostponed(FileId),
     /// The fetch of a block has brought it and some later ones, or has failed for a reason.
     Fetched(BlockId, W, Result<Vec<(BlockId, Block)>, String>),
     /// A read has ended. It has no result if it has failed.

@@ -311,8 +311,12 @@ impl Owner {
             self.engine.suspect(files[0]);
         }
         match event {
-            Event::Flushed(tree, flushed, _) => self.save(tree, Record::Flushed(flushed)),
-            Event::FlushFailed(..) => {
+            Event::Flushed(tree, flushed, _) => {
+                self.engine.review_congestion(u64::MAX);
+                assert!(self.engine.is_congested() && !self.engine.is_stuck());
+                self.save(tree, Record::Flushed(flushed));
+            }
+            Event::FlushFailed | Event::MergePostponed(_) => {
                 self.engine.review_congestion(u64::MAX);
                 assert!(!(is_full && self.engine.is_congested()), "Deletions must get through.");
             }

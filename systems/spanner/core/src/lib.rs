@@ -79,7 +79,6 @@
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
-mod blocks;
 mod gateway;
 #[cfg(feature = "lab")]
 pub mod lab;

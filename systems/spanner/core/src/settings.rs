@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 pub use groups::Ticks;
+use lsm::engine::Limits;
 
 use crate::locality::Locality;
 
@@ -219,9 +220,21 @@ impl Settings {
         self.memory_bytes / 4
     }
 
-    /// Returns the capacity of the block cache.
-    pub(crate) fn cache_bytes(&self) -> u64 {
-        self.memory_bytes / 8 * 3
+    pub(crate) fn storage_limits(&self) -> Limits {
+        let mut limits = Limits::default();
+        limits.flush_bytes = self.memtable_bytes();
+        limits.urgent_bytes = self.memtable_bytes().midpoint(self.congestion_bytes());
+        limits.congestion_bytes = self.congestion_bytes();
+        limits.cache_bytes = self.memory_bytes / 8 * 3;
+        limits.block_bytes = self.block_bytes;
+        limits.similar_files = self.batches.layers - 1;
+        limits.scrub_bytes = self.scrub_bytes;
+        limits.scrub_period = self.scrub_period;
+        // With the usual settings, these are 2 s, 2 s and a minute.
+        limits.flush_pause = 4 * self.retry;
+        limits.min_repair_pause = 4 * self.retry;
+        limits.max_repair_pause = 120 * self.retry;
+        limits
     }
 
     /// Returns the bytes of applied entries after which the logs are trimmed early. They keep up to

@@ -1,25 +1,32 @@
-//! All that a node does with files. Other threads run it, or the simulator does.
+//! The node's own reads of files, and the work that carries any job to a thread.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
-use alloc::string::{String, ToString};
+use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 use core::hash::{Hash, Hasher};
-use core::ops::ControlFlow;
 
 use bytes::Bytes;
 use files::Files;
 use groups::PartRequest;
-use lsm::table::Block;
-use lsm::tree::{
-    BlockId, Fetch, File, FileId, Flush, FlushError, Flushed, Position, Retention, Stream, Tree,
-    Unreadable,
-};
+use lsm::engine::{self, Check, Checked, describe};
+use lsm::tree::{Fetch, File, Flush, Position, Tree, Unreadable};
 use model::NodeId;
 
 use crate::message::{CommitId, RangeId};
-use crate::range::{Loader, Portion, Range, RangePart, Slice, Staged, write_file};
+use crate::range::{Loader, Portion, Range, RangePart, Slice, Staged, TreeId, write_file};
+
+/// The blocks that one attempt of a request asks for at most.
+pub(crate) const MAX_MISSES: usize = 64;
+
+/// The blocks that a request keeps while it waits for more, if it can go on without them.
+pub(crate) const MAX_PINS: usize = 256;
+
+/// The storage engine of a node. The leaders of some ranges wait for each block.
+pub(crate) type Engine = engine::Engine<TreeName, BTreeSet<RangeId>, FileRead>;
+pub(crate) type Job = engine::Job<FileRead>;
+pub(crate) type Outcome = engine::Outcome<ReadResult>;
 
 /// Opens the files at a place.
 pub trait Disk {
@@ -49,45 +56,24 @@ pub struct Work {
     directory: Directory,
 }
 
+/// One of the trees of a node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) struct TreeName {
+    pub range: RangeId,
+    pub tree: TreeId,
+    /// Whether it belongs to a state that is being received, and not to the replica.
+    pub is_incoming: bool,
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Job {
-    /// Removes all files but these. It is the first job after a start.
-    Tidy(BTreeSet<FileId>),
-    Flush(Box<Flush>),
-    Remove(Vec<FileId>),
-    Fetch(Fetch),
+pub(crate) enum FileRead {
     /// Makes a part of a transfer with about this many bytes.
     Export(Box<PartRequest<Range>>, usize),
     Offer(Box<Offer>),
     Scrub(Box<Check>),
     /// Reads all files of a range whose leader is about to freeze it.
     CheckForMerge(RangeId, Box<Check>),
-    ReadStaged(Box<StagedRead>),
-    /// Reads the parts that replicas have of a file, after a read of it has failed.
-    Reread(FileId, Vec<File>),
-}
-
-/// The key and the revision of a version.
-pub(crate) type Place = (Vec<u8>, i64);
-
-/// A read of a replica's versions that tests the checksums of its files, and measures its garbage.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Check {
-    tree: Tree,
-    retention: Retention,
-    from: Option<Place>,
-    /// The bytes of versions after which it ends.
-    limit: u64,
-}
-
-/// The result of a [`Check`].
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) struct Checked {
-    /// The bytes of the versions that are sound, and of those among them that no read needs.
-    pub bytes: u64,
-    pub garbage: u64,
-    /// The next version, if there is one.
-    pub next: Option<Place>,
+    Staged(Box<StagedRead>),
 }
 
 /// A frozen range, for the leader of the range before it.
@@ -112,19 +98,11 @@ pub(crate) struct StagedRead {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Outcome {
-    /// The files that should exist and do not.
-    Tidied(Vec<FileId>),
-    /// The result, and the index of the new file with its offset.
-    Flushed(Flushed, Option<(u64, Block)>),
-    Removed,
-    Fetched(Vec<(BlockId, Block)>),
+pub(crate) enum ReadResult {
     Exported(RangePart, Option<Bytes>),
     Offered(Vec<RangePart>),
     Sliced(Slice),
     Checked(Checked),
-    Unreadable(Unreadable),
-    Failed(files::Error),
 }
 
 impl Directory {
@@ -164,97 +142,45 @@ impl served::Work for Work {
     }
 }
 
-impl Job {
-    pub fn changes_files(&self) -> bool {
-        matches!(self, Job::Tidy(_) | Job::Flush(_) | Job::Remove(_))
-    }
-
-    pub fn run(&self, files: &mut impl Files) -> Outcome {
-        let read = match self {
-            Job::Tidy(kept) => return tidy(kept, files).unwrap_or_else(Outcome::Failed),
-            Job::Remove(ids) => return remove(ids, files).unwrap_or_else(Outcome::Failed),
-            Job::Flush(flush) => match flush.run(files) {
-                Ok((flushed, index)) => Ok(Outcome::Flushed(flushed, index)),
-                Err(FlushError::Read(unreadable)) => Err(unreadable),
-                Err(FlushError::Write(error)) => return Outcome::Failed(error),
-            },
-            Job::Fetch(fetch) => fetch.run(files).map(Outcome::Fetched),
-            Job::Export(request, limit) => {
-                let part = request.machine.read_part(&request.place, *limit, files);
-                part.map(|(part, next)| Outcome::Exported(part, next))
-            }
-            Job::Offer(offer) => {
-                offer.range.read_parts(offer.part_bytes, files).map(Outcome::Offered)
-            }
-            Job::Scrub(check) | Job::CheckForMerge(_, check) => check.run(files),
-            Job::Reread(_, parts) => reread(parts, files),
-            Job::ReadStaged(read) => read.staged.read(read.limit, files).map(Outcome::Sliced),
-        };
-        read.unwrap_or_else(Outcome::Unreadable)
+impl TreeName {
+    /// Returns the tree of a replica's versions.
+    pub fn versions(range: RangeId) -> TreeName {
+        TreeName { range, tree: TreeId::Versions, is_incoming: false }
     }
 }
 
-impl Check {
-    pub fn new(range: &Range, from: Option<Place>, limit: u64) -> Check {
-        Check { tree: range.versions.clone(), retention: range.retention(), from, limit }
-    }
+impl engine::Read for FileRead {
+    type Output = ReadResult;
 
-    fn run(&self, files: &impl Files) -> Result<Outcome, Unreadable> {
-        let from = match &self.from {
-            Some((name, revision)) => Position { name, revision: *revision },
-            None => Position::FIRST,
-        };
-        let mut checked = Checked::default();
-        let mut collector = self.retention.collector(true);
-        Stream::new(&self.tree, from).run(files, |version| {
-            if checked.bytes >= self.limit.max(1) {
-                checked.next = Some((version.key().to_vec(), version.revision()));
-                return ControlFlow::Break(());
-            }
-            let value_bytes = version.value().map_or(0, <[u8]>::len);
-            let bytes = (size_of::<i64>() + version.key().len() + value_bytes) as u64;
-            checked.bytes += bytes;
-            if !collector.keeps(&version) {
-                checked.garbage += bytes;
-            }
-            ControlFlow::Continue(())
-        })?;
-        Ok(Outcome::Checked(checked))
-    }
-}
-
-fn reread(parts: &[File], files: &impl Files) -> Result<Outcome, Unreadable> {
-    for part in parts {
-        let mut tree = Tree::default();
-        tree.set_files(Vec::from([part.clone()]));
-        Stream::new(&tree, Position::FIRST).run(files, |_| ControlFlow::Continue(()))?;
-    }
-    Ok(Outcome::Checked(Checked::default()))
-}
-
-fn tidy(kept: &BTreeSet<FileId>, files: &mut impl Files) -> Result<Outcome, files::Error> {
-    let found = BTreeSet::from_iter(files.list()?.iter().filter_map(|it| FileId::of_name(it)));
-    remove(&Vec::from_iter(found.difference(kept).copied()), files)?;
-    Ok(Outcome::Tidied(kept.difference(&found).copied().collect()))
-}
-
-/// Removes files without a sync. One that a power cut brings back is removed at the next start.
-fn remove(ids: &[FileId], files: &mut impl Files) -> Result<Outcome, files::Error> {
-    for id in ids {
-        match files.remove(&id.name()) {
-            Ok(()) | Err(files::Error::Missing) => {}
-            Err(error) => return Err(error),
+    fn files(&self) -> &[File] {
+        match self {
+            // The transfer holds its files.
+            FileRead::Export(..) => &[],
+            FileRead::Offer(offer) => offer.range.versions.files(),
+            FileRead::Scrub(check) | FileRead::CheckForMerge(_, check) => check.files(),
+            FileRead::Staged(read) => read.staged.tree.files(),
         }
     }
-    Ok(Outcome::Removed)
+
+    fn run(&self, files: &impl Files) -> Result<ReadResult, Unreadable> {
+        Ok(match self {
+            FileRead::Export(request, limit) => {
+                let (part, next) = request.machine.read_part(&request.place, *limit, files)?;
+                ReadResult::Exported(part, next)
+            }
+            FileRead::Offer(it) => ReadResult::Offered(it.range.read_parts(it.part_bytes, files)?),
+            FileRead::Scrub(it) | FileRead::CheckForMerge(_, it) => {
+                ReadResult::Checked(it.run(files)?)
+            }
+            FileRead::Staged(read) => ReadResult::Sliced(read.staged.read(read.limit, files)?),
+        })
+    }
 }
 
-/// Returns the reason for a failure as a phrase.
-pub(crate) fn describe(error: &files::Error) -> String {
-    match error {
-        files::Error::Missing => "the directory of the data files is missing".into(),
-        files::Error::Full => "the disk is full".into(),
-        files::Error::Failed(why) => why.clone(),
+/// Fetches blocks into the cache, and for the leader of a range if one waits.
+pub(crate) fn fetch(engine: &mut Engine, fetches: Vec<Fetch>, waiter: Option<RangeId>) {
+    for fetch in fetches {
+        engine.fetch(fetch).extend(waiter);
     }
 }
 

@@ -20,6 +20,7 @@ use super::memo::Memo;
 use super::witness::{ExecutedWrite, Witness};
 use crate::Node;
 use crate::key::Layout;
+use crate::node::files::Job;
 use crate::node::{Call, FileMessage, Message, Mutant, Reply, Timer, Transfer};
 use crate::request::Request;
 use crate::roster::Stage;
@@ -143,7 +144,8 @@ impl Machine {
     /// Ends a job of the drive, and checks the patch that it may lead to.
     fn end_job(&mut self, out: &mut Out<Self>) {
         let Some((job, outcome)) = self.drive.run_job(out) else { return };
-        let replica = job.repaired_partition().and_then(|at| self.node.store().replicas().get(&at));
+        let repaired = if let Job::Read(scan) = &job { scan.repaired_partition() } else { None };
+        let replica = repaired.and_then(|at| self.node.store().replicas().get(&at));
         let before = replica.map(|replica| (replica.clone(), self.whole_store().cloned()));
         self.whole_store = Memo::default();
         self.run(out, |node, out| node.end_job(job, outcome, out));
@@ -481,7 +483,7 @@ impl Protocol for Machine {
             name: "a file is removed",
             seen: |event, _| matches!(event, Event::Message(_, Message::Unlinked(_))),
         },
-        Mark { name: "writers wait for a flush", seen: |_, it| it.node.is_congested() },
+        Mark { name: "writers wait for a flush", seen: |_, it| it.node.engine.is_congested() },
         Mark {
             name: "a replica reports a backlog",
             seen: |event, _| match event {

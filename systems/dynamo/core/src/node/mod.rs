@@ -171,6 +171,7 @@ pub struct Node {
     settings: Settings,
     mutant: Option<Mutant>,
     store: Store,
+    pub(crate) engine: files::Engine,
     files: files::FileWork,
     ring: Ring,
     /// The random number of this start, and the last number that the node has used since.
@@ -250,6 +251,7 @@ impl Node {
             me,
             mutant,
             store: Store::new(settings.layout, roster.clone()),
+            engine: files::Engine::new(settings.storage_limits()),
             files: files::FileWork::default(),
             given: roster,
             script_time: Duration::ZERO,

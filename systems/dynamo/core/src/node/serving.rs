@@ -111,7 +111,7 @@ impl Node {
             Some("this node reaches fewer than W members")
         } else if !self.unsendable.is_empty() {
             Some("a key is too large for an earlier release: see the warning `oversized`")
-        } else if self.is_stuck() {
+        } else if self.engine.is_stuck() {
             Some("this node cannot write its data files: see the warning `files`")
         } else if is_filling && !(is_handover && self.has_caught_up) {
             Some("this node still fetches its partitions, for which it must reach every member")

@@ -53,7 +53,7 @@ impl Inspection {
         let mut inspection = Inspection { first, last, max_bytes, holes: Vec::new(), bytes: 0 };
         let mut memtables = tree.clone();
         memtables.set_files(Vec::new());
-        for layer in tree.files().iter().map(tree_of).chain([memtables]) {
+        for layer in tree.files().iter().map(Tree::of_file).chain([memtables]) {
             inspection.read_layer(&layer, condemned, files, &mut visit);
         }
         inspection
@@ -122,18 +122,12 @@ pub(super) fn cut(tree: &Tree, first: u64, last: u64) -> Vec<File> {
     let before = first.checked_sub(1).map(|place| rows::bounds(0, place));
     let after = last.checked_add(1).map(|place| rows::bounds(place, u64::MAX));
     let mut parts = Vec::new();
-    for layer in tree.files().iter().map(tree_of) {
+    for layer in tree.files().iter().map(Tree::of_file) {
         for keys in before.iter().chain(&after) {
             parts.extend_from_slice(layer.restricted(keys).files());
         }
     }
     parts
-}
-
-fn tree_of(file: &File) -> Tree {
-    let mut tree = Tree::default();
-    tree.set_files(Vec::from([file.clone()]));
-    tree
 }
 
 /// Returns the hole of a block in a tree of one file, and the block's last row unless it is the

@@ -20,7 +20,7 @@ use core::{iter, mem};
 
 use bytes::Bytes;
 use dynamo_types::{Actor, VersionVector};
-use lsm::tree::{Bounds, File, FileId, Flush, Flushed, Missing, Position, Reader, Retention, Tree};
+use lsm::tree::{Bounds, File, FileId, Flushed, Missing, Position, Reader, Tree};
 use serde::{Deserialize, Serialize};
 
 use super::chores::Chores;
@@ -143,18 +143,6 @@ impl Layers {
 
     pub fn has_file(&self, id: FileId) -> bool {
         self.tree.files().iter().any(|file| file.id() == id)
-    }
-
-    /// Returns the flush of the sealed memtable together with up to this many files.
-    pub fn flush(&self, mut merged: usize, block_bytes: usize) -> Flush {
-        // A flush replaces a file with all its parts.
-        let files = self.tree.files();
-        while (1..files.len()).contains(&merged)
-            && files[files.len() - merged].id() == files[files.len() - merged - 1].id()
-        {
-            merged -= 1;
-        }
-        self.tree.flush(merged, Retention::new(rows::REVISION, iter::empty()), block_bytes)
     }
 
     /// Returns a bound on the chores of all rows.

@@ -14,7 +14,7 @@ mod oversized;
 mod patches;
 mod population;
 mod replica;
-mod rows;
+pub(crate) mod rows;
 mod salvage;
 mod sizes;
 mod snapshot;

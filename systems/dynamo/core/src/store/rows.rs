@@ -8,13 +8,13 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use dynamo_types::{Change, Entry, Object, VersionVector};
-use lsm::tree::{Bounds, Missing, Position, Reader, Tree};
+use lsm::tree::{Bounds, Missing, Position, Reader, Retention, Tree};
 use serde::{Deserialize, Serialize};
 
 use super::Slot;
 use crate::key::Key;
 
-pub(super) const REVISION: i64 = 0;
+const REVISION: i64 = 0;
 
 const SEALED: &str = "The seal of its block shows who wrote the row.";
 
@@ -70,6 +70,11 @@ impl Slot {
     }
 }
 
+/// Returns the rule of a flush, which keeps the latest row of each key.
+pub(crate) fn latest_rows() -> Retention {
+    Retention::new(REVISION, core::iter::empty())
+}
+
 pub(super) fn name_of(key: &Key) -> Vec<u8> {
     [&key.place().to_be_bytes()[..], &[key.database], &key.name].concat()
 }
@@ -79,7 +84,7 @@ pub(super) fn key_of(name: &[u8]) -> Key {
     Key::new(*database, Bytes::copy_from_slice(name))
 }
 
-pub(super) fn place_of(name: &[u8]) -> u64 {
+pub(crate) fn place_of(name: &[u8]) -> u64 {
     u64::from_be_bytes(*name.first_chunk().expect(SEALED))
 }
 
@@ -107,6 +112,6 @@ pub(super) fn read<'a>(
     })
 }
 
-pub(super) fn position(name: &[u8]) -> Position<'_> {
+pub(crate) fn position(name: &[u8]) -> Position<'_> {
     Position { name, revision: REVISION }
 }

@@ -24,13 +24,13 @@ use served::Output;
 use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
-use crate::blocks::Blocks;
 use crate::message::{self, Answer, Message, RangeId, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::node::{Counts, Local, Node, Reply, Timer};
 use crate::range::Range;
 use crate::routes::Route;
 use crate::settings::Ticks;
+use crate::work::Engine;
 use commits::Commit;
 pub use operation::Operation;
 use reads::Reading;
@@ -48,7 +48,7 @@ type Outcome = Result<Response, Refusal>;
 pub struct Context<'a> {
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
-    pub blocks: &'a mut Blocks,
+    pub engine: &'a mut Engine,
     pub time: &'a TrueTime,
     pub statuses: &'a BTreeMap<NodeId, message::Status>,
     /// The size of the replicas on the fullest node.

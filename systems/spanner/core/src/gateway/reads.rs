@@ -16,6 +16,7 @@ use crate::mutant::Mutant;
 use crate::range::Budget;
 use crate::routes::{Route, Routes};
 use crate::spans::{ITEM_BYTES, Keys};
+use crate::work;
 
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -124,10 +125,10 @@ impl Reading {
         }
         // The leader serves a read that lacks a block, which this replica then has for the next.
         let no_pins = Pins::new();
-        let mut reader = Reader::new(&cx.blocks.cache, &no_pins);
+        let mut reader = Reader::new(cx.engine.cache(), &no_pins);
         let seen = range.read(&self.reads[place], (self.at, cx.local.scanner), budget, &mut reader);
         let fetches = reader.into_fetches();
-        cx.blocks.fetch(fetches, None);
+        work::fetch(cx.engine, fetches, None);
         let seen = seen.ok()??;
         let refusal = range.refusal(&seen.passed, self.known, self.at);
         if let Some((refusal, newest)) = refusal.or(range.feed_refusal(&self.reads[place])) {

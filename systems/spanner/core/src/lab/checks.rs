@@ -214,7 +214,7 @@ fn check_claimant(nodes: &[&Node], node: &Node, id: RangeId) -> Result<(), Strin
 
 /// Returns whether a count has grown since the last flush.
 fn has(server: &Server, count: fn(&Counts) -> u64) -> bool {
-    server.node.as_ref().is_some_and(|node| count(&node.counts) > count(&server.flushed))
+    server.node.as_ref().is_some_and(|node| count(&node.counts()) > count(&server.flushed))
 }
 
 /// Returns whether a leader has just got a request that passes a test.

@@ -20,7 +20,7 @@ use spanner_keys::Timestamp;
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
 use crate::range::{Change, Portion, Range, Staged, Version, write_file};
-use crate::work::{Job, Outcome};
+use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
@@ -261,7 +261,8 @@ impl Server {
             View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
         work.outcome = Some(work.job.run(&mut view));
         let changes = view.changes;
-        if let (Job::Export(..), Some(Outcome::Unreadable(why))) = (&work.job, &work.outcome)
+        if let (Job::Read(FileRead::Export(..)), Some(Outcome::Unreadable(why))) =
+            (&work.job, &work.outcome)
             && self.node.as_ref().is_some_and(|node| has_last_copy(node, why.file))
         {
             self.drive.rot.remove(&why.file.name());

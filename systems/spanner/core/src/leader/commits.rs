@@ -7,11 +7,11 @@ use spanner_keys::{Lock, Refusal, Span, Timestamp};
 
 use super::locks::Promise;
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
-use crate::blocks::{MAX_MISSES, MAX_PINS};
 use crate::message::{Answer, CommitId, Piece, RangeRequest, Step, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{Change, Preparation, RangeCommand, Target, Writes};
 use crate::spans::{ITEM_BYTES, Keys, between};
+use crate::work::{MAX_MISSES, MAX_PINS};
 
 pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
 
@@ -48,7 +48,7 @@ impl Leader {
         if piece.step == Step::Validate {
             return self.validate(piece, cx);
         }
-        if cx.is_congested && !piece.writes.changes.is_empty() {
+        if cx.engine.is_congested() && !piece.writes.changes.is_empty() {
             return Progress::Wait;
         }
         let targets = self.targets(piece, cx);
@@ -218,7 +218,7 @@ fn refusal(
     if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
         return Ok(Some((Refusal::Fenced(at), at)));
     }
-    let mut reader = Reader::new(&cx.blocks.cache, &parked.needs.pins);
+    let mut reader = Reader::new(cx.engine.cache(), &parked.needs.pins);
     let mut first_miss = None;
     let unchecked = piece.writes.changes.iter().enumerate().skip(parked.checked);
     for (place, insert) in unchecked.filter(|(_, change)| change.is_insert) {

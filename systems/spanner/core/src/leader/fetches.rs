@@ -12,6 +12,7 @@ use lsm::tree::{BlockId, Fetch, Pins};
 use spanner_keys::{Refusal, Timestamp};
 
 use super::{Context, Leader};
+use crate::work;
 
 /// The blocks that a request needs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -50,7 +51,7 @@ impl Leader {
             return Some((Refusal::Unavailable(text), Timestamp(0)));
         }
         needs.awaited = fetches.iter().map(Fetch::first).collect();
-        cx.blocks.fetch(fetches, Some(self.id));
+        work::fetch(cx.engine, fetches, Some(self.id));
         None
     }
 

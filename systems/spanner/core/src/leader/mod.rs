@@ -22,7 +22,6 @@ use groups::Groups;
 use model::{NodeId, Out};
 use spanner_keys::{Refusal, Span, Timestamp};
 
-use crate::blocks::Blocks;
 use crate::message::{
     Answer, Claim, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
 };
@@ -30,6 +29,7 @@ use crate::mutant::Mutant;
 use crate::node::{Advice, Counts, Local, Node, Wait};
 use crate::range::{Range, RangeCommand};
 use crate::settings::Ticks;
+use crate::work::Engine;
 pub use commits::LOST_LOCK;
 use demand::Demand;
 use fetches::Needs;
@@ -46,9 +46,7 @@ pub struct Context<'a> {
     pub range: &'a Range,
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
-    pub blocks: &'a mut Blocks,
-    /// Whether the node's memtables must shrink before it takes more data.
-    pub is_congested: bool,
+    pub engine: &'a mut Engine,
     pub counts: &'a mut Counts,
     /// Unused numbers of ranges.
     pub numbers: &'a mut core::ops::Range<u64>,

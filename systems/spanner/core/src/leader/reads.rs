@@ -11,11 +11,11 @@ use spanner_keys::{Lock, Page, Read, Span, Timestamp};
 
 use super::waits::{Availability, Blockage};
 use super::{Context, Leader, Parked, Progress, refuse};
-use crate::blocks::{MAX_MISSES, MAX_PINS};
 use crate::message::{Answer, Attempt, Claim, Reads, TransactionId};
 use crate::mutant::Mutant;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
+use crate::work::{self, MAX_MISSES, MAX_PINS};
 
 impl Leader {
     /// Serves as many of the reads as fit into one answer.
@@ -189,11 +189,11 @@ fn read_first(
     pins: &Pins,
     cx: &mut Context<'_>,
 ) -> Result<Option<Seen>, Vec<Fetch>> {
-    let mut reader = Reader::new(&cx.blocks.cache, pins);
+    let mut reader = Reader::new(cx.engine.cache(), pins);
     match cx.range.read(&reads[0], (at, cx.local.scanner), budget, &mut reader) {
         Ok(seen) => {
             let ahead = reader.into_fetches();
-            cx.blocks.fetch(ahead, None);
+            work::fetch(cx.engine, ahead, None);
             Ok(seen)
         }
         Err(Missing { .. }) => {

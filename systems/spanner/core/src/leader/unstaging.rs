@@ -13,7 +13,7 @@ use super::{Context, Leader, Phase};
 use crate::message::CommitId;
 use crate::range::{RangeCommand, Slice, Writes};
 use crate::settings::Ticks;
-use crate::work::{Job, StagedRead};
+use crate::work::{FileRead, StagedRead};
 
 /// The commits whose staged writes a leader must apply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -60,7 +60,7 @@ impl Leader {
             return self.propose_slice(commit, at, slice);
         }
         self.unstaging.step = Step::Reading(number);
-        cx.blocks.jobs.push_back(Job::ReadStaged(Box::new(StagedRead {
+        cx.engine.read(FileRead::Staged(Box::new(StagedRead {
             number,
             range: self.id,
             generation: cx.range.head.generation,

@@ -30,7 +30,7 @@ use crate::node::Advice;
 use crate::range::{Holding, RangeCommand};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
-use crate::work::{Check, Job, Offer};
+use crate::work::{FileRead, Offer};
 
 /// The number of keys from which a split by load takes the median.
 const SAMPLES: usize = 16;
@@ -230,8 +230,7 @@ impl Leader {
         }
         if now >= self.pause_until {
             self.pause_until = now + cx.local.settings.retry;
-            let check = Check::new(cx.range, None, u64::MAX);
-            cx.blocks.jobs.push_back(Job::CheckForMerge(self.id, Box::new(check)));
+            cx.engine.read(FileRead::CheckForMerge(self.id, cx.range.check(None, u64::MAX)));
         }
         false
     }
@@ -254,7 +253,7 @@ impl Leader {
             }
             let to = (left.leader, left.range);
             let offer = Offer { id: self.id, range: cx.range.clone(), to, part_bytes };
-            cx.blocks.jobs.push_back(Job::Offer(Box::new(offer)));
+            cx.engine.read(FileRead::Offer(Box::new(offer)));
         }
     }
 

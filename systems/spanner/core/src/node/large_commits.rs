@@ -44,11 +44,11 @@ impl Node {
 
     /// Lets the next leaders apply a slice each, unless the memtables must shrink first.
     pub(super) fn begin_slices(&mut self, out: &mut Out<Node>) {
-        if self.large_commits.waiting.is_empty() || self.is_congested() {
+        if self.large_commits.waiting.is_empty() || self.engine.is_congested() {
             return;
         }
         let limit = MAX_SLICES.min(self.local.settings.batches.pieces);
-        let is_short_of_memory = self.is_short_of_memory();
+        let is_short_of_memory = self.store.is_short_of_memory;
         loop {
             let LargeCommits { waiting, running, turns, .. } = &mut self.large_commits;
             running.retain(|id| self.leaders.get(id).is_some_and(Leader::is_unstaging));

@@ -23,7 +23,6 @@ use replica::{Membership, Replicated, ReplicatedCommand};
 use spanner_keys::Filters;
 use truetime::TrueTime;
 
-use crate::blocks::Blocks;
 use crate::gateway::{self, Gateway};
 use crate::leader::Leader;
 use crate::locality::Localities;
@@ -33,6 +32,7 @@ use crate::range::{Range, Scanner};
 use crate::registry::{Registry, RegistryCommand};
 use crate::routes::Routes;
 use crate::settings::{Settings, Ticks};
+use crate::work::Engine;
 use closing::Closing;
 use files::Store;
 pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
@@ -55,8 +55,8 @@ pub struct Node {
     pub(crate) time: TrueTime,
     pub(crate) groups: Groups<Range>,
     pub(crate) store: Store,
-    blocks: Blocks,
-    pub(crate) counts: Counts,
+    engine: Engine,
+    counts: Counts,
     pub(crate) local: Local,
     stage: Stage,
     /// Whether it has held its share of the replicas at some time since its start.
@@ -174,7 +174,7 @@ impl Node {
             time: TrueTime::new(me, settings.clock, is_founder, None),
             groups: Groups::new(me, settings.groups, mutant),
             store: Store::default(),
-            blocks: Blocks::default(),
+            engine: Engine::new(settings.storage_limits()),
             counts: Counts::default(),
             local: Local {
                 me,
@@ -213,7 +213,9 @@ impl Node {
 
     /// Returns what the node has done since its start.
     pub fn counts(&self) -> Counts {
-        self.counts
+        let lsm::engine::Counts { flushed_bytes, fetched_blocks, scrubbed_bytes, stalls, .. } =
+            self.engine.counts();
+        Counts { flushed_bytes, fetched_blocks, scrubbed_bytes, stalls, ..self.counts }
     }
 
     fn registry(&self) -> &Registry {
@@ -230,12 +232,12 @@ impl Node {
         out: &mut Out<Node>,
         run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_>),
     ) {
-        let Node { local, groups, blocks, time, counts, statuses, .. } = self;
+        let Node { local, groups, engine, time, counts, statuses, .. } = self;
         // The size of a dead node never falls.
         let live = statuses.iter().filter(|(node, _)| groups.is_live(**node));
         let fullest = live.map(|(_, status)| status.bytes()).fold(groups.size(), Ord::max);
         let mut cx =
-            gateway::Context { local, groups, blocks, time, statuses, fullest, counts, out };
+            gateway::Context { local, groups, engine, time, statuses, fullest, counts, out };
         run(&mut self.gateway, &mut cx);
     }
 

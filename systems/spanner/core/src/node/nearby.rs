@@ -20,6 +20,7 @@ use crate::message::{Answer, Message, RangeId, Reads, RequestId};
 use crate::mutant::Mutant;
 use crate::range::Budget;
 use crate::settings::Ticks;
+use crate::work;
 
 /// The stale reads of a node's followers.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -106,7 +107,7 @@ impl Node {
                 self.nearby.parked.push(read);
             }
         }
-        self.blocks.fetch(fetches, None);
+        work::fetch(&mut self.engine, fetches, None);
     }
 
     /// Returns the answer unless the first read lacks blocks, and the blocks that are missing.
@@ -120,7 +121,7 @@ impl Node {
             _ => return (Some(Answer::Read(pages, newest, None)), Vec::new()),
         };
         let mut budget = Budget::new(&self.local.settings);
-        let mut reader = Reader::new(&self.blocks.cache, &stale.pins);
+        let mut reader = Reader::new(self.engine.cache(), &stale.pins);
         for read in &stale.reads.reads {
             let seen = match range.read(read, (at, self.local.scanner), &mut budget, &mut reader) {
                 Ok(Some(seen)) => seen,

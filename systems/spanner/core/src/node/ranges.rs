@@ -25,7 +25,6 @@ impl Node {
         out: &mut Out<Node>,
         run: impl FnOnce(&mut Leader, &mut Context<'_>),
     ) {
-        let is_congested = self.is_congested();
         let Some((leader, group)) = self.leaders.get_mut(&id).zip(self.groups.get(id)) else {
             return;
         };
@@ -34,8 +33,7 @@ impl Node {
             range,
             local,
             groups: &self.groups,
-            blocks: &mut self.blocks,
-            is_congested,
+            engine: &mut self.engine,
             counts: &mut self.counts,
             numbers: &mut self.numbers,
             out,
@@ -114,6 +112,7 @@ impl Node {
     /// Visits the busy ranges, and a few others.
     pub(super) fn tick_ranges(&mut self, out: &mut Out<Node>) {
         let (now, retry) = (self.local.now, self.local.settings.retry.max(1));
+        self.engine.tick();
         self.publish_status(out);
         if now >= self.upkeep.locate_at && mem::take(&mut self.gateway.needs_routes) {
             self.upkeep.locate_at = now + LOCATE_TICKS;
@@ -200,7 +199,7 @@ impl Node {
             mebibytes: (self.groups.size() >> 20) | Status::FEATURES,
             hold: self.gateway.hold(),
             // A node whose disk fails gives its leaderships away too, and gets none.
-            is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.is_stuck(),
+            is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.engine.is_stuck(),
         };
         let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
         let is_due = self.local.now.is_multiple_of(self.local.settings.retry.max(1));

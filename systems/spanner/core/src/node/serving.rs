@@ -14,9 +14,10 @@ impl Served for Node {
     type Work = Never;
 
     fn report(&self) -> Report {
-        let (mut report, counts) = (self.member.report(), self.counts);
+        let (mut report, counts) = (self.member.report(), self.counts());
         let waits = self.upkeep.busy.iter().filter_map(|id| self.leaders.get(id));
         let waits = waits.map(|leader| leader.waits(&self.local).count() as u64).sum();
+        let damaged = self.engine.suspect_files() as u64;
         let gauges = [
             ("ranges", "The ranges of the cluster.", self.local.routes.all().len() as u64),
             ("replicas", "The replicas on this node.", self.groups.count() as u64),
@@ -24,10 +25,10 @@ impl Served for Node {
             ("ranges_short", "Its ranges that lack a leader or a voter.", self.short_ranges()),
             ("ranges_misplaced", "Those that localities would move.", self.misplaced_ranges()),
             ("range_bytes", "The size of its replicas.", self.groups.size()),
-            ("memtable_bytes", "The part of that in memory.", self.memtable_bytes()),
-            ("file_bytes", "The size of its data files.", self.file_bytes()),
-            ("cache_bytes", "The size of their cached blocks.", self.blocks.cache.bytes()),
-            ("damaged_files", "The data files that wait for a repair.", self.damaged_files()),
+            ("memtable_bytes", "The part of that in memory.", self.store.memory),
+            ("file_bytes", "The size of its data files.", self.engine.file_lengths().sum()),
+            ("cache_bytes", "The size of their cached blocks.", self.engine.cache().bytes()),
+            ("damaged_files", "The data files that wait for a repair.", damaged),
             ("flushed_bytes", "The bytes that it has written to them.", counts.flushed_bytes),
             ("fetched_blocks", "The blocks that it has read for requests.", counts.fetched_blocks),
             ("scrubbed_bytes", "The bytes that its scrub has checked.", counts.scrubbed_bytes),
@@ -54,7 +55,7 @@ impl Served for Node {
         report.gauges.extend(gauges.map(|(name, help, value)| (name, help, value.cast_signed())));
         report.problem = match counts.epsilon_micros {
             None => Some(Node::NO_TIME),
-            Some(_) if self.is_stuck() => Some("it cannot write its data files"),
+            Some(_) if self.engine.is_stuck() => Some("it cannot write its data files"),
             Some(_) if self.is_filling() => Some("it still gets its replicas"),
             Some(_) => report.problem,
         };

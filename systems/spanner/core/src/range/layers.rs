@@ -3,9 +3,11 @@
 //! The log raises only the horizon. So replicas differ in their garbage, and in the clears up to
 //! the horizon, each of which stays until its versions are gone. No command depends on either.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::iter;
 
+use lsm::engine::{Check, Place};
 use lsm::tree::{Bounds, File, FileId, Flushed, Retention, Tree};
 use serde::{Deserialize, Serialize};
 use spanner_keys::Span;
@@ -41,6 +43,11 @@ impl Range {
     pub(crate) fn retention(&self) -> Retention {
         let clears = self.head.clears.iter().map(|it| (bounds_of(&it.span), revision_of(it.at)));
         Retention::new(revision_of(self.head.horizon), clears)
+    }
+
+    /// Returns the check of about `limit` bytes of its versions.
+    pub(crate) fn check(&self, from: Option<Place>, limit: u64) -> Box<Check> {
+        Box::new(Check::new(self.versions.clone(), self.retention(), from, limit))
     }
 
     /// Lets a sweep over the memtable begin.

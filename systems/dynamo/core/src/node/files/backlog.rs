@@ -32,6 +32,8 @@ pub(super) struct Backlogs {
     reported_at: Option<u64>,
     /// The tick at which the report of each other node ends.
     others: BTreeMap<NodeId, u64>,
+    /// The backlogs of other nodes since the start.
+    pub stalls: u64,
 }
 
 impl Node {
@@ -43,7 +45,7 @@ impl Node {
             bytes > self.settings.inbox_bytes() / divisor || self.ticks - oldest >= WAIT_TICKS
         });
         // Writers that wait would not help a failed disk.
-        let report = (is_long && !self.is_stuck()).then_some(self.ticks);
+        let report = (is_long && !self.engine.is_stuck()).then_some(self.ticks);
         if report == reported_at {
             return;
         }
@@ -57,7 +59,7 @@ impl Node {
         if is_long {
             let until = self.ticks + REPORT_TICKS;
             let is_new = self.files.backlogs.others.insert(from, until).is_none();
-            self.files.flushes.stalls += u64::from(is_new);
+            self.files.backlogs.stalls += u64::from(is_new);
         } else if self.files.backlogs.others.remove(&from).is_some() {
             self.resume_loading(out);
         }

@@ -11,10 +11,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use dynamo_types::VersionVector;
-use lsm::tree::{BlockId, FileId};
+use lsm::tree::{BlockId, File, FileId};
 use model::Out;
 use served::Output;
 
+use super::Engine;
 use super::scans::Purpose;
 use crate::key::Partition;
 use crate::node::Node;
@@ -23,7 +24,6 @@ use crate::store::{Baseline, Excess, Hole, Layering, Replica};
 /// The damage of one replica.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Damage {
-    files: BTreeSet<FileId>,
     /// The tick at which each hole was found.
     pub found_at: BTreeMap<BlockId, u64>,
     /// The first and the last place of each range that waits for a repair.
@@ -37,7 +37,6 @@ impl Damage {
     fn new(replica: &Replica) -> Damage {
         let logged = replica.layers.baseline.as_deref().cloned();
         Damage {
-            files: replica.layers.condemned.iter().map(|hole| hole.block.0).collect(),
             found_at: BTreeMap::new(),
             ranges: VecDeque::new(),
             baseline: logged.unwrap_or_else(|| Baseline::of(replica)),
@@ -54,11 +53,8 @@ impl Node {
 
     /// Returns the number of damaged files. A replica counts until its last check.
     pub(crate) fn damaged_files(&self) -> u64 {
-        self.files.damaged.values().map(|damage| damage.files.len().max(1) as u64).sum()
-    }
-
-    pub(super) fn is_damaged_file(&self, partition: Partition, file: FileId) -> bool {
-        self.files.damaged.get(&partition).is_some_and(|damage| damage.files.contains(&file))
+        let replicas = self.files.damaged.keys().filter_map(|it| self.store.replicas().get(it));
+        replicas.map(|replica| suspect_files(&self.engine, replica).len().max(1) as u64).sum()
     }
 
     /// Continues the repairs that the log shows to be unfinished.
@@ -66,6 +62,9 @@ impl Node {
         for (partition, replica) in self.store.replicas() {
             if replica.layers.is_miscounted || !replica.layers.condemned.is_empty() {
                 self.files.damaged.insert(*partition, Damage::new(replica));
+            }
+            for hole in &replica.layers.condemned {
+                self.engine.suspect(hole.block.0);
             }
         }
     }
@@ -78,7 +77,7 @@ impl Node {
         if !damage.baseline.files.contains(&file) {
             damage.baseline = Baseline::of(replica);
         }
-        if damage.files.insert(file) {
+        if self.engine.suspect(file) {
             let text = format!(
                 "partition {partition} is damaged on this node: {why}. It is repaired from the \
                  other primaries. If there are none, restore a backup"
@@ -135,12 +134,10 @@ impl Node {
 
     /// Forgets the damage of the files that are gone.
     pub(super) fn tick_damage(&mut self) {
-        let ended = self.files.damaged.extract_if(.., |partition, damage| {
-            let Some(Replica { layers, .. }) = self.store.replicas().get(partition) else {
-                return true;
-            };
-            damage.files.retain(|file| layers.has_file(*file));
-            damage.files.is_empty() && !layers.is_miscounted
+        let ended = self.files.damaged.extract_if(.., |partition, _| {
+            self.store.replicas().get(partition).is_none_or(|replica| {
+                suspect_files(&self.engine, replica).is_empty() && !replica.layers.is_miscounted
+            })
         });
         for (partition, _) in Vec::from_iter(ended) {
             self.abort_repair(partition);
@@ -173,6 +170,13 @@ impl Node {
         let Some(Replica { layers, .. }) = self.store.replicas().get(&partition) else { return };
         let Some(damage) = self.files.damaged.get_mut(&partition) else { return };
         let all = Vec::from_iter(holes.iter().map(|(hole, _)| hole).chain(&layers.condemned));
+        for file in layers.tree.files().iter().map(File::id) {
+            if all.iter().any(|hole| hole.block.0 == file) {
+                self.engine.suspect(file);
+            } else if !has_news {
+                self.engine.clear_suspicion(file);
+            }
+        }
         if all.is_empty() && !has_news {
             self.files.damaged.remove(&partition);
             if let Some(excess) = excess
@@ -182,11 +186,14 @@ impl Node {
             }
         } else if !has_news {
             let blocks = BTreeSet::from_iter(all.iter().map(|hole| hole.block));
-            damage.files = blocks.iter().map(|(file, _)| *file).collect();
             damage.found_at.retain(|block, _| blocks.contains(block));
             damage.ranges = all.iter().map(|hole| (hole.first, hole.last)).collect();
         }
         self.begin_check();
         self.continue_repair(out);
     }
+}
+
+fn suspect_files(engine: &Engine, replica: &Replica) -> BTreeSet<FileId> {
+    replica.layers.tree.files().iter().map(File::id).filter(|it| engine.is_suspect(*it)).collect()
 }

@@ -1,24 +1,19 @@
-//! Keeps the keys of a node within their shares of the memory, and removes unused files.
+//! Keeps the keys of a node within their shares of the memory, and finds unused files.
 //!
-//! One flush runs at a time. If flushes fall behind, the node is *congested*: its own writes and
-//! those of other coordinators wait.
+//! While the node is congested, its own writes and those of other coordinators wait.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
-use alloc::string::ToString;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use dynamo_types::eviction::Policy;
+use lsm::engine::{Candidate, Input, Limits, Plan};
 use lsm::tree::{File, FileId};
-use model::{NodeId, Out};
-use served::Output;
+use model::Out;
 
-use super::jobs::describe;
-use super::{Job, Outcome};
 use crate::key::{Key, Partition};
 use crate::node::{Message, Mutant, Node, Settings};
-use crate::store::{Layering, Record, Replica, Sizes, Slot};
+use crate::store::{Layering, Record, Replica, Sizes, Slot, rows};
 
 /// The dirty keys of one replica from which it is flushed. Its seal then takes some 50 ms.
 const MAX_SEALED_BYTES: usize = 32 << 20;
@@ -38,29 +33,14 @@ const PAUSE_TICKS: u64 = 10;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Flushes {
-    /// The files that may exist, with their lengths.
-    files: BTreeMap<FileId, u64>,
-    /// The replica that is being flushed.
-    running: Option<Partition>,
     /// Whether a flush may be due although the dirty keys are within their share.
     needs_review: bool,
-    /// Why the last flush has failed to write, and the tick before which none begins.
-    failure: Option<files::Error>,
-    pause_until: u64,
     /// The least size of the dirty keys since the start. An earlier release had all keys in memory,
     /// and writers need not wait until those are in files.
     least_flushable: usize,
-    is_congested: bool,
-    pub stalls: u64,
     /// The replica from which clean keys were last evicted, and their size afterwards.
     hand: Partition,
     clean_after_eviction: usize,
-}
-
-impl Flushes {
-    pub fn file_bytes(&self) -> u64 {
-        self.files.values().sum()
-    }
 }
 
 impl Settings {
@@ -69,9 +49,18 @@ impl Settings {
         self.eviction != Policy::NoEviction
     }
 
-    /// Returns the capacity of the cache of blocks.
-    pub(super) fn cache_bytes(&self) -> u64 {
-        self.memory_bytes / 4
+    pub(in crate::node) fn storage_limits(&self) -> Limits {
+        let mut limits = Limits::default();
+        limits.flush_bytes = self.dirty_bytes() as u64;
+        limits.urgent_bytes = limits.flush_bytes;
+        limits.congestion_bytes = self.share(5) as u64;
+        limits.cache_bytes = self.memory_bytes / 4;
+        limits.block_bytes = self.block_bytes;
+        limits.similar_files = usize::MAX;
+        limits.flush_pause = PAUSE_TICKS;
+        limits.scrub_bytes = self.scrub_bytes();
+        limits.scrub_period = (self.scrub_period.as_millis() / self.tick.as_millis().max(1)) as u64;
+        limits
     }
 
     /// Returns the size of the waiting messages above which further ones are dropped.
@@ -90,11 +79,6 @@ impl Settings {
         self.share(4)
     }
 
-    /// Returns the further dirty keys above which writers wait.
-    fn backlog_bytes(&self) -> usize {
-        self.share(1)
-    }
-
     /// Returns the room for clean keys: with the others, half of the memory.
     fn clean_bytes(&self, sizes: Sizes) -> usize {
         self.share(8).saturating_sub(sizes.flushable + sizes.unsealable).max(self.share(1))
@@ -107,11 +91,8 @@ impl Node {
         if !self.files.is_enabled {
             return;
         }
-        let all = self.store.replicas().values().flat_map(|replica| replica.layers.tree.files());
-        let flushes = &mut self.files.flushes;
-        flushes.files = all.map(|file| (file.id(), file.length())).collect();
-        flushes.least_flushable = self.store.sizes().flushable;
-        self.files.changes.push_back(Job::Tidy(flushes.files.keys().copied().collect()));
+        self.engine.start(self.store.replicas().values().flat_map(|it| it.layers.tree.files()));
+        self.files.flushes.least_flushable = self.store.sizes().flushable;
         self.recall_damage();
     }
 
@@ -129,14 +110,13 @@ impl Node {
         let sizes = self.store.sizes();
         let flushes = &mut self.files.flushes;
         if (sizes.flushable > self.settings.dirty_bytes() || flushes.needs_review)
-            && flushes.running.is_none()
-            && self.ticks >= flushes.pause_until
+            && self.engine.may_flush()
         {
             flushes.needs_review = false;
-            if let Some(partition) = self.next_to_flush()
-                && !self.is_being_patched(partition)
+            if let Some(plan) = self.next_flush()
+                && !self.is_being_patched(plan.tree)
             {
-                self.begin_flush(partition, out);
+                self.begin_flush(plan, out);
             }
         }
         let sizes = self.store.sizes();
@@ -146,19 +126,6 @@ impl Node {
         if sizes.clean > room.max(self.files.flushes.clean_after_eviction + step) {
             self.evict_clean_keys(room - step);
         }
-    }
-
-    pub(crate) fn is_congested(&self) -> bool {
-        self.files.flushes.is_congested
-    }
-
-    pub(super) fn is_flushing(&self, partition: Partition) -> bool {
-        self.files.flushes.running == Some(partition)
-    }
-
-    /// Returns whether it takes no writes because its disk fails.
-    pub(in crate::node) fn is_stuck(&self) -> bool {
-        self.is_congested() && self.files.flushes.failure.is_some()
     }
 
     /// Returns the approximate size of a checkpoint.
@@ -174,10 +141,7 @@ impl Node {
         self.files.flushes.clean_after_eviction = 0;
         let trees = self.store.replicas().values().map(|replica| &replica.layers.tree);
         let trees = trees.chain(self.pulled_snapshots().map(|snapshot| &snapshot.tree));
-        let mut used = BTreeSet::from_iter(trees.flat_map(|it| it.files()).map(File::id));
-        used.extend(self.files.scans.readers.keys());
-        let all = self.files.flushes.files.keys().copied();
-        let unused = Vec::from_iter(all.filter(|file| !used.contains(file)));
+        let unused = self.engine.unused_files(trees.flat_map(|it| it.files()).map(File::id));
         if unused.is_empty() {
             return;
         }
@@ -187,87 +151,39 @@ impl Node {
         }
     }
 
-    pub(in crate::node) fn remove_files(&mut self, from: NodeId, files: Vec<FileId>) {
-        if from != self.me {
-            return;
-        }
-        for file in &files {
-            self.files.flushes.files.remove(file);
-        }
-        self.files.loads.cache.forget(files.iter().copied());
-        self.files.changes.push_back(Job::Remove(files));
-    }
-
-    pub(super) fn end_flush(
-        &mut self,
-        partition: Partition,
-        id: FileId,
-        outcome: Outcome,
-        out: &mut Out<Self>,
-    ) {
-        let flushes = &mut self.files.flushes;
-        flushes.running = None;
-        flushes.needs_review = true;
-        // A flush that fails may leave a part of its file.
-        flushes.files.insert(id, 0);
-        match outcome {
-            Outcome::Flushed(flushed, index) => {
-                flushes.failure = None;
-                if let Some((file, (offset, index))) = flushed.file().zip(index) {
-                    flushes.files.insert(id, file.length());
-                    self.files.loads.cache.insert((id, offset), index, self.settings.cache_bytes());
-                }
-                self.save_layering(partition, Layering::Flushed(flushed), out);
-            }
-            Outcome::Unreadable(why) => self.note_damage(why.file, &why.to_string(), out),
-            Outcome::Failed(error) => {
-                flushes.pause_until = self.ticks + PAUSE_TICKS;
-                let text = format!(
-                    "a data file cannot be written: {}. Its keys stay in the log and in memory",
-                    describe(&error)
-                );
-                if flushes.failure.replace(error).is_none() {
-                    out.indicate(Output::Warning { event: "files".into(), text });
-                }
-            }
-            _ => unreachable!("A flush has no other outcome."),
-        }
-        let was_congested = self.is_congested();
-        self.review_congestion();
-        if was_congested && !self.is_congested() {
+    /// Continues after a flush, which may have failed.
+    pub(super) fn end_flush(&mut self, out: &mut Out<Self>) {
+        self.files.flushes.needs_review = true;
+        if self.review_congestion() && !self.engine.is_congested() {
             self.resume_loading(out);
         }
         self.continue_repair(out);
     }
 
-    fn review_congestion(&mut self) {
+    /// Returns whether congestion begins or ends.
+    fn review_congestion(&mut self) -> bool {
         let flushable = self.store.sizes().flushable;
         let flushes = &mut self.files.flushes;
         flushes.least_flushable = flushes.least_flushable.min(flushable);
-        let usual = self.settings.dirty_bytes().max(flushes.least_flushable);
-        // A full disk refuses new data anyway, and the removals that free it must get through.
-        let is_congested = flushable > usual + self.settings.backlog_bytes()
-            && flushes.failure != Some(files::Error::Full);
-        flushes.stalls += u64::from(is_congested && !flushes.is_congested);
-        flushes.is_congested = is_congested;
+        let inherited = flushes.least_flushable.saturating_sub(self.settings.dirty_bytes());
+        self.engine.review_congestion((flushable - inherited) as u64)
     }
 
-    /// Returns the replica whose flush is due.
-    fn next_to_flush(&self) -> Option<Partition> {
+    fn next_flush(&self) -> Option<Plan<Partition>> {
+        let Sizes { flushable, trees, .. } = self.store.sizes();
         let replicas = self.store.replicas().iter();
-        let weigh = |partition: Partition, replica: &Replica| {
-            replica.sizes().flushable / if self.is_pulling(partition) { PULLED_DIVISOR } else { 1 }
-        };
-        let (weight, largest) = replicas.clone().map(|(at, it)| (weigh(*at, it), *at)).max()?;
-        if self.store.sizes().flushable > self.settings.dirty_bytes() {
-            return Some(largest);
-        }
-        // A node whose keys fit into their share never needs a file.
-        if self.store.sizes().trees > 0 && weight > MAX_SEALED_BYTES {
-            return Some(largest);
-        }
-        let mut sound = replicas.filter(|(partition, _)| !self.is_damaged(**partition));
-        sound.find(|(at, it)| self.needs_whole_merge(**at, it)).map(|(partition, _)| *partition)
+        let weights = replicas.clone().map(|(&partition, replica)| {
+            let divisor = if self.is_pulling(partition) { PULLED_DIVISOR } else { 1 };
+            (partition, replica.sizes().flushable / divisor)
+        });
+        // A replica that is too large counts as full memory. But a node whose keys fit into their
+        // share never needs a file.
+        let is_one_too_large = trees > 0 && weights.clone().any(|(_, it)| it > MAX_SEALED_BYTES);
+        let memory = if is_one_too_large { u64::MAX } else { flushable as u64 };
+        let candidates = weights.map(|(at, weight)| Candidate::new(at, weight as u64, 0));
+        let sound = replicas.filter(|(partition, _)| !self.is_damaged(**partition));
+        let merges = sound.filter(|(at, it)| self.needs_whole_merge(**at, it)).map(|(at, _)| *at);
+        self.engine.next_flush(memory, candidates, merges)
     }
 
     fn needs_whole_merge(&self, partition: Partition, replica: &Replica) -> bool {
@@ -284,7 +200,8 @@ impl Node {
             && (flushable > 0 || tree.is_worth_merging())
     }
 
-    fn begin_flush(&mut self, partition: Partition, out: &mut Out<Self>) {
+    fn begin_flush(&mut self, mut plan: Plan<Partition>, out: &mut Out<Self>) {
+        let partition = plan.tree;
         // The numbers of each start begin at a random one.
         let id = FileId(self.next_number());
         let had_files = self.store.replicas()[&partition].has_files();
@@ -296,21 +213,15 @@ impl Node {
             self.keep_absent_keys(partition);
         }
         let replica = &self.store.replicas()[&partition];
-        let tree = &replica.layers.tree;
-        let wanted = match self.needs_whole_merge(partition, replica) {
-            true => tree.files().len(),
-            false => tree.files_to_merge(),
-        };
-        let newest_first = tree.files().iter().rev();
-        let sound = newest_first.take_while(|it| !self.is_damaged_file(partition, it.id())).count();
-        let mut flush = replica.layers.flush(wanted.min(sound), self.settings.block_bytes);
+        // The seal has changed the sizes.
+        let is_merge = self.needs_whole_merge(partition, replica);
+        plan.input = if is_merge { Input::AllFiles } else { Input::SimilarFiles };
+        let flush = self.engine.begin_flush(plan, &replica.layers.tree, rows::latest_rows());
         match self.mutant {
             Some(Mutant::DropsRemovals) => flush.pretend_to_be_whole(),
             Some(Mutant::SkipsSync) => flush.skip_sync(),
             _ => {}
         }
-        self.files.flushes.running = Some(partition);
-        self.files.changes.push_back(Job::Flush(partition, Box::new(flush)));
     }
 
     /// Notes which needed keys a replica lacks at its first seal. Later only a lookup can tell.

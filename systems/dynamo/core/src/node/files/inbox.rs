@@ -81,7 +81,7 @@ impl Node {
     /// Returns a message that the node can handle now. Any other waits, or is dropped.
     pub(crate) fn admit(&mut self, from: NodeId, message: Message) -> Option<Message> {
         let is_empty = self.files.inbox.queue.is_empty();
-        let is_all_in_memory = self.store.sizes().trees == 0 && !self.is_congested();
+        let is_all_in_memory = self.store.sizes().trees == 0 && !self.engine.is_congested();
         if (is_empty && is_all_in_memory) || !keeps_order(&message) {
             return Some(message);
         }
@@ -112,7 +112,9 @@ impl Node {
         out: &mut Out<Self>,
     ) -> Option<(NodeId, Message)> {
         *saved_bytes += mem::take(&mut self.saved_bytes);
-        while self.is_stuck() && self.lacks_memory_for(&self.files.inbox.queue.front()?.message) {
+        while self.engine.is_stuck()
+            && self.lacks_memory_for(&self.files.inbox.queue.front()?.message)
+        {
             if self.files.inbox.ranges == Ranges::Reading {
                 return None;
             }
@@ -177,7 +179,7 @@ impl Node {
     }
 
     fn lacks_memory_for(&self, message: &Message) -> bool {
-        self.is_congested() && has_versions(message)
+        self.engine.is_congested() && has_versions(message)
     }
 
     /// Returns whether all keys of a message are in memory, and loads the others.

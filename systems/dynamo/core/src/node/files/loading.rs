@@ -4,16 +4,14 @@
 //! To the other nodes, the wait looks like a slow reading phase.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::ToString;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use lsm::table::Cache;
-use lsm::tree::{BlockId, Fetch, FileId, Pins, Reader};
+use lsm::table::Block;
+use lsm::tree::{BlockId, FileId, Pins, Reader};
 use model::Out;
 
-use super::{Job, Outcome};
-use crate::key::{Key, Partition};
+use crate::key::Key;
 use crate::node::coordinator::OPERATION_TICKS;
 use crate::node::operation::{Operation, Phase};
 use crate::node::{Mutant, Node};
@@ -26,19 +24,21 @@ const WRITE_TICKS: u64 = OPERATION_TICKS - 10;
 
 /// The lookups of a node.
 ///
-/// Invariant: `keys` has those of `awaited` and `refused`.
+/// Invariant: `keys` has those that wait for a block, and those of `refused`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Loads {
-    pub cache: Cache<FileId>,
-    /// The blocks that are being fetched. Each has its lookups, with the blocks that these have.
-    awaited: BTreeMap<BlockId, Vec<(Key, Pins)>>,
     /// The keys at condemned places, whose lookups fail at the end of the step.
     refused: Vec<Key>,
     keys: BTreeSet<Key>,
     /// The operations that have not begun, by their keys and numbers.
     operations: BTreeSet<(Key, u64)>,
-    /// The number of blocks since the start.
-    pub fetched: u64,
+}
+
+/// A lookup that waits for a block, with the blocks that it has.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Lookup {
+    key: Key,
+    pins: Pins,
 }
 
 impl Node {
@@ -62,7 +62,8 @@ impl Node {
             self.end_loading(&operation);
             return self.finish(&operation, Err(Failure::Unavailable), out);
         }
-        let needs_memory = writes && (self.is_congested() || self.waits_for_backlog(&operation));
+        let needs_memory =
+            writes && (self.engine.is_congested() || self.waits_for_backlog(&operation));
         if operation.request.action.is_listing() || (self.load(key) && is_first && !needs_memory) {
             self.end_loading(&operation);
             return self.begin_operation(operation, out);
@@ -80,31 +81,20 @@ impl Node {
         }
     }
 
+    /// Continues the lookups that have waited for a fetch from a file, which may have failed.
     pub(super) fn end_fetch(
         &mut self,
-        partition: Partition,
-        fetch: &Fetch,
-        outcome: Outcome,
+        file: FileId,
+        lookups: Vec<Lookup>,
+        blocks: Option<Vec<(BlockId, Block)>>,
         out: &mut Out<Self>,
     ) {
-        let (file, _) = fetch.first();
-        let replica = self.store.replicas().get(&partition);
-        // Otherwise a flush has replaced the file, and the lookups run again without it.
-        let is_current = replica.is_some_and(|it| it.layers.has_file(file));
-        let mut blocks = Vec::new();
-        match outcome {
-            Outcome::Fetched(fetched) if is_current => blocks = fetched,
-            Outcome::Unreadable(why) => self.note_damage(file, &why.to_string(), out),
-            _ => {}
-        }
-        self.files.loads.fetched += blocks.len() as u64;
-        for (id, block) in &blocks {
-            self.files.loads.cache.insert(*id, block.clone(), self.settings.cache_bytes());
-        }
-        for (key, mut pins) in self.files.loads.awaited.remove(&fetch.first()).unwrap_or_default() {
+        for Lookup { key, mut pins } in lookups {
             self.files.loads.keys.remove(&key);
-            pins.extend(blocks.iter().cloned());
-            if is_current && blocks.is_empty() {
+            pins.extend(blocks.iter().flatten().cloned());
+            let replica = self.store.replicas().get(&self.partition(key.place()));
+            // If a flush has replaced the file, the lookup runs again without it.
+            if blocks.is_none() && replica.is_some_and(|it| it.layers.has_file(file)) {
                 self.fail_load(&key, out);
             } else if self.look_up(&key, pins) {
                 for id in Vec::from_iter(self.loading_operations(&key)) {
@@ -134,17 +124,13 @@ impl Node {
             loads.keys.insert(key.clone());
             return false;
         }
-        let mut reader = Reader::new(&loads.cache, &pins);
+        let mut reader = Reader::new(self.engine.cache(), &pins);
         if let Ok(slot) = layers.read(key, &mut reader) {
             self.store.change_replica(partition, |replica| replica.keep_clean(slot));
             return true;
         }
         let fetch = reader.into_fetches().pop().expect("A lookup names the block that it lacks.");
-        let lookups = loads.awaited.entry(fetch.first()).or_default();
-        if lookups.is_empty() {
-            self.files.reads.push_back(Job::Fetch(partition, fetch));
-        }
-        lookups.push((key.clone(), pins));
+        self.engine.fetch(fetch).push(Lookup { key: key.clone(), pins });
         loads.keys.insert(key.clone());
         false
     }

@@ -1,5 +1,6 @@
-//! The files of a node's replicas. Each replica has an LSM tree, and the node's log is the only
-//! write-ahead log. Nothing of a key in a file stays in memory.
+//! The files of a node's replicas, which a [storage engine](lsm::engine) keeps. Each replica has an
+//! LSM tree, and the node's log is the only write-ahead log. Nothing of a key in a file stays in
+//! memory.
 //!
 //! The roles of a node see only keys that are in memory, and never wait for a file:
 //!
@@ -9,7 +10,7 @@
 //! | `inbox.rs` | lets the messages of other nodes wait, as a slow network would |
 //! | `scans.rs` | reads ranges of keys on other threads: pages and listings |
 //! | `sweeping.rs` | finds the keys that have expired, or that can be cleaned up or settled |
-//! | `flushing.rs` | keeps the keys within the memory, and removes the files that nothing needs |
+//! | `flushing.rs` | keeps the keys within the memory, and finds the files that nothing needs |
 //! | `backlog.rs` | slows the writers of other nodes while messages wait |
 //! | `scrub.rs`, `damage.rs` | find the blocks that cannot be read |
 //! | `repair.rs`, `excerpts.rs` | replace those from the other members |
@@ -17,8 +18,7 @@
 //! The driver of such a node passes each message through [`Node::admit`], and runs the jobs. After
 //! each event it delivers [`Node::next_message`], and calls [`Node::review_memory`].
 //!
-//! A file is synced before the record that names it. It is removed once the record that replaces it
-//! is durable, and no scan or pull reads it. `--data-memory-bytes` has these shares:
+//! `--data-memory-bytes` has these shares:
 //!
 //! - Dirty keys get 1/4, and as much again during a checkpoint. Beyond that the partition with the
 //!   most is flushed, and at 5/16 writers wait.
@@ -37,7 +37,6 @@ mod damage;
 mod excerpts;
 mod flushing;
 mod inbox;
-mod jobs;
 mod loading;
 mod message;
 mod repair;
@@ -46,21 +45,25 @@ mod scrub;
 mod sweeping;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
 
+use lsm::engine::{self, Event, Notice};
 use model::{NodeId, Out};
 use served::Output;
 
 use super::{Mutant, Node, micros};
 use crate::key::{Key, Partition};
 use crate::store::{Layering, Record};
-pub(crate) use jobs::{Job, Outcome};
 pub(super) use message::GREETING;
 pub use message::{Excerpt, FileMessage, Question};
+use scans::{Scan, Scanned};
 
-/// The short reads that may overtake a long one.
-const MAX_OVERTAKING_READS: usize = 256;
+pub(crate) type Job = engine::Job<Box<Scan>>;
+pub(crate) type Outcome = engine::Outcome<Scanned>;
+pub(crate) type Engine = engine::Engine<Partition, Vec<loading::Lookup>, Box<Scan>>;
 
 /// The state of the work on a node's files.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -69,13 +72,6 @@ pub(super) struct FileWork {
     is_enabled: bool,
     /// Whether an operator lets repairs give up the writes that no member can read.
     accepts_loss: bool,
-    /// The jobs that change files, and that no thread has taken. They run in this order.
-    changes: VecDeque<Job>,
-    /// The same for those that only read.
-    reads: VecDeque<Job>,
-    /// Those that may read a whole replica, and the reads that have overtaken the first of them.
-    long_reads: VecDeque<Job>,
-    overtaking_reads: usize,
     /// The start of each member that is known to read a [`FileMessage`].
     greeted: BTreeMap<NodeId, u64>,
     loads: loading::Loads,
@@ -84,7 +80,6 @@ pub(super) struct FileWork {
     sweeps: sweeping::Sweeps,
     flushes: flushing::Flushes,
     backlogs: backlog::Backlogs,
-    scrub: scrub::Scrub,
     damaged: BTreeMap<Partition, damage::Damage>,
     /// The damaged replica whose files are being checked.
     checked: Option<Partition>,
@@ -108,45 +103,46 @@ impl Node {
 
     /// Returns the next job. One that only reads needs an idle thread.
     pub(crate) fn next_job(&mut self, has_idle_thread: bool) -> Option<Job> {
-        let FileWork { changes, reads, long_reads, overtaking_reads, .. } = &mut self.files;
-        if !changes.is_empty() || !has_idle_thread {
-            return changes.pop_front();
-        }
-        if reads.is_empty() || *overtaking_reads >= MAX_OVERTAKING_READS {
-            *overtaking_reads = 0;
-            return long_reads.pop_front();
-        }
-        *overtaking_reads += usize::from(!long_reads.is_empty());
-        reads.pop_front()
+        self.engine.next_job(has_idle_thread)
     }
 
     /// Continues after a job.
     pub(crate) fn end_job(&mut self, job: Job, outcome: Outcome, out: &mut Out<Self>) {
         self.begin_step(out);
         self.submit_gathered(out);
-        match (job, outcome) {
-            (Job::Flush(partition, flush), outcome) => {
-                self.end_flush(partition, flush.id(), outcome, out);
+        let is_outdated = matches!(&job, Job::Read(scan) if self.is_outdated(scan));
+        let (notice, event) = self.engine.end_job(job, outcome);
+        match notice {
+            Some(Notice::Unreadable(files, why)) if !is_outdated => {
+                files.into_iter().for_each(|file| self.note_damage(file, &why, out));
             }
-            (Job::Fetch(partition, fetch), outcome) => {
-                self.end_fetch(partition, &fetch, outcome, out);
+            Some(Notice::Unwritable(why)) => {
+                let keys = "Its keys stay in the log and in memory";
+                warn(format!("a data file cannot be written: {why}. {keys}"), out);
             }
-            (Job::Scan(scan), outcome) => self.end_scan(*scan, outcome, out),
-            (_, Outcome::Tidied(missing)) => {
-                for file in missing {
-                    self.note_damage(file, &format!("the file {file} is missing"), out);
-                }
+            Some(Notice::Unusable(why)) => {
+                warn(format!("the data files cannot be used: {why}"), out);
             }
-            (_, Outcome::Failed(error)) => {
-                let text = format!("the data files cannot be used: {}", jobs::describe(&error));
-                out.indicate(Output::Warning { event: "files".into(), text });
+            _ => {}
+        }
+        match event {
+            Event::Flushed(partition, flushed, _) => {
+                self.save_layering(partition, Layering::Flushed(flushed), out);
+                self.end_flush(out);
             }
+            Event::FlushFailed | Event::MergePostponed(_) => self.end_flush(out),
+            Event::Fetched((file, _), lookups, blocks) => {
+                self.end_fetch(file, lookups, blocks.ok(), out);
+            }
+            Event::Read(scan, _) if is_outdated => self.end_scan(*scan, None, out),
+            Event::Read(scan, scanned) => self.end_scan(*scan, scanned, out),
             _ => {}
         }
     }
 
     pub(super) fn tick_files(&mut self, out: &mut Out<Self>) {
         if self.files.is_enabled {
+            self.engine.tick();
             self.tick_flushes(out);
             self.tick_backlogs();
             self.tick_repairs(out);
@@ -174,16 +170,18 @@ impl Node {
     pub(super) fn file_gauges(&self) -> [(&'static str, &'static str, u64); 9] {
         let sizes = self.store.sizes();
         let keys = sizes.flushable + sizes.unsealable + sizes.clean;
-        let memory = keys as u64 + self.files.loads.cache.bytes();
-        let FileWork { flushes, scrub, repairs, .. } = &self.files;
+        let memory = keys as u64 + self.engine.cache().bytes();
+        let FileWork { backlogs, repairs, .. } = &self.files;
+        let counts = self.engine.counts();
+        let stalls = counts.stalls + backlogs.stalls;
         [
             ("state_bytes", "The size that all its keys would have in memory.", sizes.bytes as u64),
             ("data_memory_bytes", "The memory of its keys and cached blocks.", memory),
-            ("file_bytes", "The size of its data files.", flushes.file_bytes()),
-            ("fetched_blocks", "The blocks that it has read for keys.", self.files.loads.fetched),
-            ("write_stalls", "The times that writers have waited for a flush.", flushes.stalls),
+            ("file_bytes", "The size of its data files.", self.engine.file_lengths().sum()),
+            ("fetched_blocks", "The blocks that it has read for keys.", counts.fetched_blocks),
+            ("write_stalls", "The times that writers have waited for a flush.", stalls),
             ("damaged_files", "Its data files that cannot be read.", self.damaged_files()),
-            ("scrubbed_bytes", "The bytes that its scrub has checked.", scrub.bytes),
+            ("scrubbed_bytes", "The bytes that its scrub has checked.", counts.scrubbed_bytes),
             (
                 "repaired_ranges",
                 "The damaged ranges of keys that it has replaced.",
@@ -201,4 +199,8 @@ impl Node {
     fn save_layering(&mut self, partition: Partition, step: Layering, out: &mut Out<Self>) {
         self.save(Record::Layering(partition, Box::new(step)), out);
     }
+}
+
+fn warn(text: String, out: &mut Out<Node>) {
+    out.indicate(Output::Warning { event: "files".into(), text });
 }

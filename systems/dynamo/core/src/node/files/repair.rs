@@ -162,7 +162,7 @@ impl Node {
                 return self.begin_round(true, out);
             }
         }
-        if self.is_flushing(step.partition) {
+        if self.engine.flushed_tree() == Some(step.partition) {
             return;
         }
         let keys = keys_in(step.answers.iter().map(|(_, it)| it), step.question.last);
@@ -205,7 +205,7 @@ impl Node {
     fn begin_repair(&mut self, out: &mut Out<Self>) {
         let Repairs { turn, pause_until, .. } = self.files.repairs;
         // A patch needs a dot, and memory.
-        if !self.is_ready || self.is_congested() || self.ticks < pause_until {
+        if !self.is_ready || self.engine.is_congested() || self.ticks < pause_until {
             return;
         }
         let all = self.files.damaged.range(turn..).chain(self.files.damaged.range(..turn));

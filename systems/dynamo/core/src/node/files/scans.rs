@@ -2,19 +2,18 @@
 //! returns about a page of keys at most.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::ToString;
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
 use files::Files;
+use lsm::engine::Read;
 use lsm::tree::{File, FileId, Tree, Unreadable};
 use model::{NodeId, Out};
 
 use super::message::{Excerpt, FileMessage, Question};
 use super::sweeping::{Step, Swept};
-use super::{Job, Outcome};
 use crate::key::Partition;
 use crate::node::Node;
 use crate::node::listings::Listing;
@@ -26,8 +25,6 @@ use crate::store::{Excess, Found, Inspection, Salvaged, Slot, Snapshot};
 /// The scans in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Scans {
-    /// The number of those that read each file.
-    pub readers: BTreeMap<FileId, usize>,
     /// The nodes whose pages are being read.
     pullers: BTreeSet<NodeId>,
     /// The nodes for whose repairs it reads.
@@ -77,23 +74,28 @@ pub(crate) enum Scanned {
 }
 
 impl Purpose {
-    /// Returns whether it may read a whole replica.
-    fn is_long(&self) -> bool {
-        match self {
-            Purpose::Listing(operation, _) => matches!(operation.request.action, Action::Count(_)),
-            Purpose::Scrub { .. } | Purpose::Check(_) => true,
-            _ => false,
-        }
-    }
-
     /// Returns whether it may run while holes are condemned. Any other scan might read those.
     fn expects_holes(&self) -> bool {
         matches!(self, Purpose::Scrub { .. } | Purpose::Check(_) | Purpose::Salvage { .. })
     }
 }
 
-impl Scan {
-    pub(super) fn run(&self, files: &impl Files) -> Result<Scanned, Unreadable> {
+impl Read for Box<Scan> {
+    type Output = Scanned;
+
+    fn files(&self) -> &[File] {
+        self.snapshot.tree.files()
+    }
+
+    fn is_long(&self) -> bool {
+        match &self.purpose {
+            Purpose::Listing(operation, _) => matches!(operation.request.action, Action::Count(_)),
+            Purpose::Scrub { .. } | Purpose::Check(_) => true,
+            _ => false,
+        }
+    }
+
+    fn run(&self, files: &impl Files) -> Result<Scanned, Unreadable> {
         let Snapshot { layout, digests, .. } = &*self.snapshot;
         match &self.purpose {
             Purpose::Page(pull) => {
@@ -134,9 +136,12 @@ impl Scan {
             }
         }
     }
+}
 
+impl Scan {
+    /// Returns the replica that a repair may patch at its end.
     #[cfg(feature = "lab")]
-    pub(super) fn repaired_partition(&self) -> Option<Partition> {
+    pub(crate) fn repaired_partition(&self) -> Option<Partition> {
         matches!(self.purpose, Purpose::Salvage { asker: None, .. }).then_some(self.partition)
     }
 
@@ -197,20 +202,25 @@ impl Node {
         snapshot: Arc<Snapshot>,
         purpose: Purpose,
     ) {
-        for file in snapshot.tree.files() {
-            *self.files.scans.readers.entry(file.id()).or_default() += 1;
-        }
-        let queue = match purpose.is_long() {
-            true => &mut self.files.long_reads,
-            false => &mut self.files.reads,
-        };
         let scan = Scan { partition, snapshot, page_bytes: self.settings.page_bytes, purpose };
-        queue.push_back(Job::Scan(Box::new(scan)));
+        self.engine.read(Box::new(scan));
     }
 
-    pub(super) fn end_scan(&mut self, scan: Scan, outcome: Outcome, out: &mut Out<Self>) {
-        let scanned = self.take_outcome(&scan, outcome, out);
+    /// Returns whether a scan may have read rows that were given up.
+    pub(super) fn is_outdated(&self, Scan { partition, snapshot, purpose, .. }: &Scan) -> bool {
+        let replica = self.store.replicas().get(partition);
+        replica.is_some_and(|replica| replica.generation != snapshot.generation)
+            || !(snapshot.condemned.is_empty() || purpose.expects_holes())
+    }
+
+    pub(super) fn end_scan(&mut self, scan: Scan, scanned: Option<Scanned>, out: &mut Out<Self>) {
         let Scan { partition, snapshot, purpose, .. } = scan;
+        match &purpose {
+            Purpose::Page(pull) => _ = self.files.scans.pullers.remove(&pull.by),
+            Purpose::Salvage { asker: Some(it), .. } => _ = self.files.scans.askers.remove(it),
+            Purpose::Check(_) => self.files.checked = None,
+            _ => {}
+        }
         match (purpose, scanned) {
             (Purpose::Page(pull), Some(Scanned::Keys(slots, _))) => {
                 // The page counts its keys as the scan has, so it ends no later.
@@ -238,9 +248,9 @@ impl Node {
             }
             (Purpose::Sweep(_), _) => self.abort_sweep(),
             (Purpose::Scrub { .. }, Some(Scanned::Inspected(inspection, _))) => {
-                self.end_scrub_step(Some(inspection), out);
+                self.end_scrub_step(inspection, out);
             }
-            (Purpose::Scrub { .. }, _) => self.end_scrub_step(None, out),
+            (Purpose::Scrub { from, .. }, _) => self.note_scrubbed(0, Some(from)),
             (Purpose::Check(_), Some(Scanned::Inspected(inspection, excess))) => {
                 self.end_check(partition, &inspection.holes, excess, out);
             }
@@ -259,38 +269,6 @@ impl Node {
             }
             (Purpose::Check(_) | Purpose::Salvage { .. }, _) => {}
         }
-    }
-
-    /// Frees all that a scan has held. Returns its result, unless that may have rows which were
-    /// given up.
-    fn take_outcome(
-        &mut self,
-        Scan { partition, snapshot, purpose, .. }: &Scan,
-        outcome: Outcome,
-        out: &mut Out<Self>,
-    ) -> Option<Scanned> {
-        let Scans { readers, pullers, askers } = &mut self.files.scans;
-        for file in snapshot.tree.files().iter().map(File::id) {
-            if let Some(count @ 2..) = readers.remove(&file) {
-                readers.insert(file, count - 1);
-            }
-        }
-        match purpose {
-            Purpose::Page(pull) => _ = pullers.remove(&pull.by),
-            Purpose::Salvage { asker: Some(asker), .. } => _ = askers.remove(asker),
-            Purpose::Check(_) => self.files.checked = None,
-            _ => {}
-        }
-        let replica = self.store.replicas().get(partition);
-        if replica.is_some_and(|replica| replica.generation != snapshot.generation)
-            || !(snapshot.condemned.is_empty() || purpose.expects_holes())
-        {
-            return None;
-        }
-        if let Outcome::Unreadable(why) = &outcome {
-            self.note_damage(why.file, &why.to_string(), out);
-        }
-        if let Outcome::Scanned(scanned) = outcome { Some(scanned) } else { None }
     }
 
     /// Returns whether a replica has the same rows as after some seal.

@@ -149,7 +149,7 @@ impl Node {
 
     /// Begins the next step, unless the next tick has enough expired keys to delete.
     fn continue_sweep(&mut self) {
-        let is_idle = !self.files.sweeps.is_reading && !self.is_congested();
+        let is_idle = !self.files.sweeps.is_reading && !self.engine.is_congested();
         if self.store.sizes().trees == 0 || !is_idle {
             return;
         }

@@ -1,8 +1,10 @@
-//! Drops old versions from the memtables, and removes the files that no replica has.
+//! Drops old versions from the memtables, and finds the files that no replica has.
+//!
+//! The scrub finds the garbage that counts of versions miss: a few large rows.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use lsm::engine::Checked;
 use lsm::tree::FileId;
 use model::Out;
 
@@ -10,13 +12,19 @@ use crate::message::{Message, RangeId};
 use crate::mutant::Mutant;
 use crate::node::Node;
 use crate::range::Range;
-use crate::work::{Job, Outcome};
+use crate::work::{FileRead, TreeName};
 
 /// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
 const SWEEP_STEPS: usize = 6;
 
 /// A node tolerates no garbage once less than this share of its limit is left.
 const NEARLY_FULL_DIVISOR: u64 = 16;
+
+/// The ticks whose bytes a step of the scrub reads: 1 MB, which takes some milliseconds.
+const SCRUB_STEP_TICKS: u64 = 5;
+
+/// A replica merges its files if the scrub finds more than this share of garbage.
+const GARBAGE_DIVISOR: u64 = 4;
 
 impl Node {
     /// Continues the sweeps, and begins those that are due among some replicas. A sweep ends with
@@ -44,8 +52,27 @@ impl Node {
         }
     }
 
+    /// Begins the next step of the scrub if that is due.
+    pub(in crate::node) fn tick_scrub(&mut self, out: &mut Out<Node>) {
+        let all = self.groups.from(RangeId(0));
+        let stored = all.filter(|(_, group)| !group.machine().versions.files().is_empty());
+        self.engine.plan_scrub(stored.map(|(id, _)| TreeName::versions(id)), |it| out.choose(it));
+        let Some((tree, from)) = self.engine.begin_scrub_step() else { return };
+        let Some(group) = self.groups.get(tree.range) else { return self.engine.skip_scrub_step() };
+        let limit = SCRUB_STEP_TICKS * self.local.settings.scrub_bytes;
+        self.engine.read(FileRead::Scrub(group.machine().check(from, limit)));
+    }
+
+    pub(super) fn end_scrub_step(&mut self, step: Checked) {
+        if let Some((tree, Checked { bytes, garbage, .. })) = self.engine.end_scrub_step(step)
+            && (GARBAGE_DIVISOR * garbage > bytes || (garbage > 0 && self.is_nearly_full()))
+        {
+            self.store.merging.insert(tree.range);
+        }
+    }
+
     /// Returns whether it tolerates no garbage, because its disk or its limit refuses new rows.
-    pub(super) fn is_nearly_full(&self) -> bool {
+    fn is_nearly_full(&self) -> bool {
         let limit = self.local.settings.max_bytes;
         self.store.lacks_room || self.groups.size() >= limit - limit / NEARLY_FULL_DIVISOR
     }
@@ -55,8 +82,8 @@ impl Node {
     fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
         let store = &self.store;
         // Each merge needs room for its file, so they do not pile up.
-        let is_busy = store.flushing.is_running || !store.merging.is_empty();
-        if !self.is_nearly_full() || is_busy || !store.damaged.is_empty() {
+        let is_busy = self.engine.flushed_tree().is_some() || !store.merging.is_empty();
+        if !self.is_nearly_full() || is_busy || self.engine.suspect_files() > 0 {
             return;
         }
         let is_due = |range: &Range| {
@@ -85,8 +112,7 @@ impl Node {
         if self.local.mutant != Some(Mutant::RemovesSentFiles) {
             used.extend(self.groups.outgoing_states().flat_map(Range::file_ids));
         }
-        let unused =
-            Vec::from_iter(self.store.files.keys().copied().filter(|it| !used.contains(it)));
+        let unused = self.engine.unused_files(used.into_iter());
         if unused.is_empty() {
             return;
         }
@@ -99,16 +125,14 @@ impl Node {
 
     pub(in crate::node) fn remove_files(&mut self, files: Vec<FileId>) {
         for file in &files {
-            self.store.files.remove(file);
             self.store.uncollected.remove(file);
         }
-        self.blocks.cache.forget(files.iter().copied());
-        self.store.changes.push_back(Job::Remove(files));
+        self.engine.remove(files);
     }
 
     /// Logs that the commands which have dropped files are applied. Returns the files for which it
     /// cannot do so yet.
-    fn release_dropped_files(&mut self, out: &mut Out<Node>) -> BTreeSet<FileId> {
+    fn release_dropped_files(&mut self, out: &mut Out<Node>) -> Vec<FileId> {
         let droppers = self.replicas().filter(|(_, _, range)| !range.dropped_files.is_empty());
         for id in Vec::from_iter(droppers.map(|(id, ..)| id)) {
             if self.groups.save_applied(id, out) {
@@ -116,21 +140,5 @@ impl Node {
             }
         }
         self.replicas().flat_map(|(_, _, range)| &range.dropped_files).copied().collect()
-    }
-
-    /// Lets the next round find the files again if their removal has failed.
-    pub(super) fn end_removal(
-        &mut self,
-        files: Vec<FileId>,
-        outcome: Outcome,
-        out: &mut Out<Node>,
-    ) {
-        let has_failed = outcome != Outcome::Removed;
-        if has_failed {
-            self.store.files.extend(files.into_iter().map(|file| (file, 0)));
-        }
-        if !core::mem::replace(&mut self.store.cannot_remove, has_failed) {
-            self.note_failure(outcome, out);
-        }
     }
 }

@@ -1,18 +1,16 @@
-//! The files of a node's replicas.
+//! The files of a node's replicas, which a [storage engine](lsm::engine) keeps.
 //!
 //! The node's log is the only write-ahead log. It has each seal of a memtable, and the result of
 //! each flush. A checkpoint has the memtables and the names of the files, so its cost and that of a
 //! restart follow the memory, not the data.
 //!
-//! - `flushing.rs` keeps the memtables within their share of the memory.
-//! - `garbage.rs` drops old versions, and removes the files that no replica has.
+//! - `flushing.rs` counts the memtables, and logs their flushes.
+//! - `garbage.rs` drops old versions, scrubs, and finds the files that no replica has.
 //! - `repair.rs` replaces a replica whose file is damaged.
-//! - `scrub.rs` finds damage that no read meets.
 //!
 //! A node without a [`Directory`] keeps everything in memory.
 //!
-//! A file is synced before the record that names it, and is removed after the record that replaces
-//! it is durable. SSTables have blocks of 8 KiB. One thread flushes, and up to four read blocks.
+//! SSTables have blocks of 8 KiB. One thread flushes, and up to four read blocks.
 //! `--data-memory-bytes` has these shares:
 //!
 //! - Memtables get 3/16, and as much again during a checkpoint. Beyond that the large ones are
@@ -28,50 +26,48 @@
 mod flushing;
 mod garbage;
 mod repair;
-mod scrub;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use lsm::table::Block;
-use lsm::tree::{BlockId, Fetch, FileId};
+use lsm::engine::{Event, Notice};
+use lsm::tree::FileId;
 use model::Out;
 use served::Output;
 
 use super::Node;
 use crate::message::{Message, RangeId, RangeRequest};
-use crate::settings::Ticks;
-use crate::work::{Directory, Job, Outcome, Work, describe};
-use flushing::Flushing;
-use repair::Damage;
-use scrub::Scrub;
+use crate::work::{Directory, FileRead, Job, ReadResult, Work};
+use repair::FailedFetches;
 
-/// A node's files, and the state of the work on them.
+/// All that a node knows of its files beside its engine.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Store {
     pub directory: Option<Directory>,
-    /// The jobs that change files, and that no thread has taken. They run in this order.
-    changes: VecDeque<Job>,
-    /// The files that may exist, with their lengths.
-    files: BTreeMap<FileId, u64>,
-    /// Those written since the start that may have garbage. The scrub finds that of earlier ones.
+    /// The files since the start that may have garbage. The scrub finds that of earlier ones.
     uncollected: BTreeSet<FileId>,
     /// Whether the program refuses new rows because a disk is full.
     pub lacks_room: bool,
-    flushing: Flushing,
+    /// The size of all memtables at the last count, and that of the versions in files.
+    pub memory: u64,
+    stored: u64,
+    /// The intake of the groups at the last count.
+    counted_at: u64,
+    /// The bytes that they had logged at the last early trim of their logs.
+    trimmed_at: u64,
+    /// Whether the memtables exceed their limit. That is congestion, unless the disk is full.
+    pub is_short_of_memory: bool,
+    /// The number of seals since the start.
+    seals: u32,
     /// The replicas whose memtables are being swept.
     sweeping: BTreeSet<RangeId>,
     /// The replicas whose layers should all be merged.
     merging: BTreeSet<RangeId>,
-    damaged: BTreeMap<FileId, Damage>,
-    /// The last tick at which a file has joined those, or has left them.
-    damage_changed_at: Ticks,
-    scrub: Scrub,
-    /// Whether the last removal of files has failed.
-    cannot_remove: bool,
+    failed_fetches: BTreeMap<FileId, FailedFetches>,
 }
 
 impl Node {
@@ -84,11 +80,7 @@ impl Node {
 
     /// Takes the files of the recovered replicas. The log is durable, and is this node's own.
     pub(super) fn start_files(&mut self) {
-        for (_, group) in self.groups.from(RangeId(0)) {
-            let files = group.machine().files();
-            self.store.files.extend(files.map(|file| (file.id(), file.length())));
-        }
-        self.store.changes.push_back(Job::Tidy(self.store.files.keys().copied().collect()));
+        self.engine.start(self.groups.from(RangeId(0)).flat_map(|(_, it)| it.machine().files()));
         // The crash may have ended a flush or a merge.
         let layered = self.replicas().filter(|(_, _, range)| !range.versions.is_only_memtable());
         for id in Vec::from_iter(layered.map(|(id, ..)| id)) {
@@ -100,11 +92,13 @@ impl Node {
     /// Returns the next job. One that only reads needs an idle thread.
     pub(crate) fn next_work(&mut self, has_idle_thread: bool) -> Option<Work> {
         let directory = self.store.directory.as_ref()?;
-        let mut job = self.store.changes.pop_front();
+        let mut job = self.engine.next_job(false);
         if job.is_none() && has_idle_thread {
             let limit = self.local.settings.groups.part_bytes;
-            let export = self.groups.take_part_request().map(|it| Job::Export(Box::new(it), limit));
-            job = export.or_else(|| self.blocks.jobs.pop_front());
+            job = match self.groups.take_part_request() {
+                Some(request) => Some(Job::Read(FileRead::Export(Box::new(request), limit))),
+                None => self.engine.next_job(true),
+            };
         }
         Some(Work::new(job?, directory))
     }
@@ -112,73 +106,64 @@ impl Node {
     /// Continues after a job.
     pub(crate) fn end_work(&mut self, work: Work, out: &mut Out<Node>) {
         let outcome = work.outcome.expect("Work comes back after it has run.");
-        match (work.job, outcome) {
-            (Job::Flush(flush), outcome) => self.end_flush(&flush, outcome, out),
-            (Job::Fetch(fetch), Outcome::Fetched(blocks)) => self.end_fetch(&fetch, blocks, out),
-            (Job::Fetch(fetch), outcome) => self.fail_fetch(&fetch, outcome, out),
-            (Job::Export(request, _), Outcome::Exported(part, next)) => {
+        let (notice, event) = self.engine.end_job(work.job, outcome);
+        match notice {
+            Some(Notice::Unreadable(files, why)) => self.note_damage(&files, &why, out),
+            Some(Notice::Intact(file)) => {
+                warn(format!("The file {file} can be read again, and is intact."), out);
+            }
+            Some(Notice::Unwritable(why)) => {
+                let rows = "Its rows stay in the log and in memory";
+                warn(format!("A data file cannot be written: {why}. {rows}."), out);
+            }
+            Some(Notice::Unusable(why)) => {
+                warn(format!("The data files cannot be used: {why}."), out);
+            }
+            _ => {}
+        }
+        match event {
+            Event::Flushed(_, flushed, retention) => self.end_flush(flushed, retention, out),
+            Event::MergePostponed(file) => self.store.merging.extend(self.replicas_with_seal(file)),
+            Event::Fetched(first, ranges, Ok(blocks)) => {
+                let (_, block) = &blocks[0];
+                for range in ranges {
+                    self.with_leader(range, out, |leader, _| leader.take_block(first, block));
+                }
+                self.take_stale_block(first, block, out);
+            }
+            Event::Fetched(first, ranges, Err(why)) => self.fail_fetch(first, ranges, &why, out),
+            Event::Read(read, result) => self.end_read(read, result, out),
+            _ => {}
+        }
+    }
+
+    fn end_read(&mut self, read: FileRead, result: Option<ReadResult>, out: &mut Out<Node>) {
+        match (read, result) {
+            (FileRead::Export(request, _), Some(ReadResult::Exported(part, next))) => {
                 self.groups.answer_part_request(&request, (part, next), out);
             }
-            (Job::Offer(offer), Outcome::Offered(parts)) => {
+            (FileRead::Offer(offer), Some(ReadResult::Offered(parts))) => {
                 let (leader, range) = offer.to;
                 let request = RangeRequest::Absorb(offer.id, Arc::new(parts));
                 // Harmless to forget: it states only what a log has committed.
                 out.send(leader, Message::Request(range, None, request));
             }
-            (Job::Scrub(_), Outcome::Checked(checked)) => self.end_scrub_step(checked),
-            (Job::Scrub(_), outcome) => {
-                self.leave_scrubbed_replica();
-                self.note_failure(outcome, out);
-            }
-            (Job::CheckForMerge(id, _), Outcome::Checked(..)) => {
+            (FileRead::Scrub(_), Some(ReadResult::Checked(step))) => self.end_scrub_step(step),
+            (FileRead::Scrub(_), _) => self.engine.skip_scrub_step(),
+            (FileRead::CheckForMerge(id, _), Some(_)) => {
                 self.with_leader(id, out, |leader, cx| leader.note_sound_files(cx));
             }
-            (Job::ReadStaged(read), Outcome::Sliced(slice)) => {
+            (FileRead::Staged(read), Some(ReadResult::Sliced(slice))) => {
                 self.with_leader(read.range, out, |it, cx| it.take_slice(&read, Some(slice), cx));
             }
-            (Job::ReadStaged(read), outcome) => {
+            (FileRead::Staged(read), _) => {
                 self.with_leader(read.range, out, |it, cx| it.take_slice(&read, None, cx));
-                self.note_failure(outcome, out);
             }
-            (Job::Reread(file, _), outcome) => self.end_reread(file, &outcome, out),
-            (Job::Remove(files), outcome) => self.end_removal(files, outcome, out),
-            (_, Outcome::Tidied(missing)) => {
-                let Some(first) = missing.first() else { return };
-                let why = match missing.len() - 1 {
-                    0 => format!("the file {first} is missing"),
-                    others => format!("the file {first} and {others} more are missing"),
-                };
-                self.note_damage(&missing, &why, out);
-            }
-            (_, outcome) => self.note_failure(outcome, out),
+            (FileRead::Export(..) | FileRead::Offer(_) | FileRead::CheckForMerge(..), _) => {}
         }
     }
+}
 
-    fn note_failure(&mut self, outcome: Outcome, out: &mut Out<Node>) {
-        match outcome {
-            Outcome::Unreadable(why) => self.note_damage(&[why.file], &format!("{why}"), out),
-            Outcome::Failed(error) => {
-                let text = format!("The data files cannot be used: {}.", describe(&error));
-                out.indicate(Output::Warning { event: "files".into(), text });
-            }
-            _ => {}
-        }
-    }
-
-    /// Returns the bytes of its files on the disk.
-    pub(super) fn file_bytes(&self) -> u64 {
-        self.store.flushing.file_bytes
-    }
-
-    fn end_fetch(&mut self, fetch: &Fetch, blocks: Vec<(BlockId, Block)>, out: &mut Out<Node>) {
-        let (first, needed) = blocks[0].clone();
-        self.counts.fetched_blocks += blocks.len() as u64;
-        for (id, block) in blocks {
-            self.blocks.cache.insert(id, block, self.local.settings.cache_bytes());
-        }
-        for range in self.blocks.end_fetch(fetch) {
-            self.with_leader(range, out, |leader, _| leader.take_block(first, &needed));
-        }
-        self.take_stale_block(first, &needed, out);
-    }
+fn warn(text: String, out: &mut Out<Node>) {
+    out.indicate(Output::Warning { event: "files".into(), text });
 }
