@@ -80,13 +80,17 @@
 extern crate alloc;
 
 mod gateway;
+mod interface;
 #[cfg(feature = "lab")]
 pub mod lab;
 mod leader;
+mod local;
 mod locality;
 mod message;
 mod mutant;
+mod names;
 mod node;
+mod operation;
 mod range;
 mod registry;
 mod routes;
@@ -95,17 +99,17 @@ mod spans;
 mod stored;
 mod work;
 
-pub use gateway::Operation;
 pub use groups::Settings as GroupSettings;
+pub use interface::{Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
+pub use local::Counts;
 pub use locality::Locality;
-pub use message::{Message, RangeId, TransactionId};
+pub use message::{Advice, Message};
 pub use mutant::Mutant;
-pub use node::{
-    Advice, Call, Counts, FORMAT, Member, MemberOperation, Node, Ordered, Overview, Record, Reply,
-    Timer, Wait,
-};
+pub use names::{RangeId, TransactionId};
+pub use node::Node;
+pub use operation::Operation;
 pub use range::{Range, Rows, Salvage, SalvagedRows};
-pub use registry::{Registry, RegistryCommand};
+pub use registry::{Member, Ordered, Registry, RegistryCommand};
 pub use routes::Route;
 pub use settings::{Batches, MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE, Settings, Ticks};
 pub use stored::StoredNode;

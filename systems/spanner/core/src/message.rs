@@ -1,4 +1,4 @@
-//! The messages between nodes, and the names of transactions.
+//! The messages between nodes.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -6,63 +6,17 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
-pub use groups::GroupId as RangeId;
 use lsm::tree::FileId;
 use model::{NodeId, Process};
 use serde::{Deserialize, Serialize};
-use spanner_keys::report::Name;
-use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
+use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
 
 use crate::locality::Locality;
-use crate::node::{Advice, Member};
+use crate::names::{CommitId, Contender, RangeId, Token, TransactionId, Verdict};
 use crate::range::{RangeCommand, RangePart, Settled, Writes};
+use crate::registry::Member;
 use crate::routes::Route;
 use crate::spans::{Key, Shown};
-
-/// The name of a transaction in the cluster. Prints as `n0#7`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct TransactionId {
-    /// The node of its client.
-    pub gateway: NodeId,
-    /// The number of that node's start.
-    pub boot: u32,
-    /// Its number at that node.
-    pub number: u64,
-}
-
-impl TransactionId {
-    /// Returns whether the transaction is [`PATIENT`]. That is a part of its name, so the logs and
-    /// the messages of earlier versions carry it.
-    pub fn is_patient(self) -> bool {
-        self.number & PATIENT != 0
-    }
-}
-
-impl From<TransactionId> for Name {
-    fn from(id: TransactionId) -> Name {
-        Name { node: id.gateway.0, boot: id.boot, number: id.number }
-    }
-}
-
-/// A transaction that competes for locks. The lesser of two is the older one.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct Contender {
-    pub age: Timestamp,
-    pub id: TransactionId,
-}
-
-/// The name of a commit. A gateway numbers its commits in the order in which they begin.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-pub struct CommitId {
-    pub gateway: NodeId,
-    pub boot: u32,
-    pub sequence: u64,
-}
-
-/// The name of one stay of a transaction in a table of locks: a range, a term and a counter. A
-/// transaction that loses its locks and takes them again gets another token.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Token(pub RangeId, pub u64, pub u64);
 
 /// States that a transaction has read keys within a span under a token.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -206,6 +160,17 @@ pub enum RangeRequest {
     Downgrade(TransactionId, u64),
 }
 
+/// A change of a range that would otherwise follow from its size, its load or the balance.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Advice {
+    /// Merge into the range before it.
+    Merge,
+    /// Move a replica to this member.
+    MoveTo(NodeId),
+    /// Hand the leadership to this replica.
+    LeadAt(NodeId),
+}
+
 /// Reads of one range. With a locker and no reads, it asks for the locker's token in the range.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Reads {
@@ -284,31 +249,6 @@ impl From<groups::Message<RangeCommand, RangePart>> for Message {
     }
 }
 
-/// Prints the outcome of a commit.
-pub struct Verdict(pub Option<Timestamp>);
-
-impl Display for Verdict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(at) => write!(f, "committed at {}", at.0),
-            None => f.write_str("aborted"),
-        }
-    }
-}
-
-impl Display for TransactionId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mark = if self.is_patient() { "p" } else { "" };
-        write!(f, "{}#{}{mark}", self.gateway, self.number & !PATIENT)
-    }
-}
-
-impl Display for CommitId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}c{}", self.gateway, self.sequence)
-    }
-}
-
 impl Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -379,6 +319,16 @@ impl Display for RangeRequest {
             RangeRequest::Split(key) => write!(f, "Split at {}", Key(key)),
             RangeRequest::Advise(advice) => write!(f, "Advise to {advice}"),
             RangeRequest::Absorb(range, _) => write!(f, "Absorb {range}"),
+        }
+    }
+}
+
+impl Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Advice::Merge => f.write_str("merge"),
+            Advice::MoveTo(node) => write!(f, "move to {node}"),
+            Advice::LeadAt(node) => write!(f, "lead at {node}"),
         }
     }
 }

@@ -5,17 +5,24 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use model::NodeId;
-use replica::Machine;
+use protocols_order::raft::Raft;
+use replica::{Machine, Membership, Replicated, ReplicatedCommand};
 use serde::{Deserialize, Serialize};
 use truetime::Voters;
 
-use crate::message::RangeId;
+use crate::names::RangeId;
 
 /// The range that a cluster begins with. It keeps the first keys for ever.
 pub const FIRST_RANGE: RangeId = RangeId(1);
 
 /// The numbers of ranges that a node takes at a time.
 pub const NUMBERS_AT_ONCE: u64 = 32;
+
+/// A command in the cluster's own log.
+pub type Ordered = replica::Command<ReplicatedCommand<RegistryCommand>>;
+
+/// The replica of the cluster's own log below a node.
+pub type Member = Membership<Raft<Ordered>, Replicated<Registry>>;
 
 /// The state machine of the cluster's own log. Its reply is a number, and so is its one query,
 /// which returns how many numbers of ranges were taken.

@@ -13,7 +13,7 @@ use model::NodeId;
 use serde::{Deserialize, Serialize};
 use spanner_keys::Span;
 
-use crate::message::RangeId;
+use crate::names::RangeId;
 use crate::spans::Keys;
 
 /// What the leader of a range announces.

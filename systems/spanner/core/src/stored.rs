@@ -7,8 +7,9 @@ use core::mem;
 use model::{Choices, Effect, NodeId, Out, Process, Random};
 use served::{Input, Output, Progress, Report, Served};
 
+use crate::interface::{Call, Record, Reply, Timer};
 use crate::message::Message;
-use crate::node::{Call, Node, Record, Reply, Timer};
+use crate::node::Node;
 use crate::work::{Directory, Work};
 
 /// A node that keeps in files what exceeds [its memory](crate::Settings::memory_bytes).

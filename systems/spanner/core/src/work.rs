@@ -14,7 +14,7 @@ use lsm::engine::{self, Check, Checked, describe};
 use lsm::tree::{Fetch, File, Flush, Position, Tree, Unreadable};
 use model::NodeId;
 
-use crate::message::{CommitId, RangeId};
+use crate::names::{CommitId, RangeId};
 use crate::range::{Loader, Portion, Range, RangePart, Slice, Staged, TreeId, write_file};
 
 /// The blocks that one attempt of a request asks for at most.

@@ -13,10 +13,6 @@ const CHECKED: &[&str] = &["platform/", "systems/spanner/"];
 /// Crates that still have a circle.
 #[rustfmt::skip]
 const KNOWN: &[&str] = &[
-    "spanner",
-
-    "spanner-keys",
-
     "spanner-sql",
 
     "spanner-values",

@@ -25,10 +25,12 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use spanner_keys::{Part, Refusal, Request, Response, Span, Timestamp, Transaction, feed};
 
-use super::operation::Portion;
-use super::{Context, Ending, Flight, Gateway, Operation, Requests};
-use crate::message::{Answer, Claim, CommitId, Contender, Piece, RangeId, RangeRequest, Step};
+use super::{Context, Ending, Flight, Gateway, Requests};
+use crate::interface::Parent;
+use crate::message::{Answer, Claim, Piece, RangeRequest, Step};
 use crate::mutant::Mutant;
+use crate::names::{CommitId, Contender, RangeId};
+use crate::operation::{Operation, Portion};
 use crate::range::{Settled, Writes};
 use crate::routes::Route;
 use crate::settings::Settings;
@@ -137,7 +139,7 @@ impl Commit {
     }
 
     /// Lets a piece be cut and sent again, because its route has changed.
-    pub fn take_back(&mut self, flight: &Flight, cx: &Context<'_>) -> Option<Ending> {
+    pub fn take_back(&mut self, flight: &Flight, cx: &Context<'_, impl Parent>) -> Option<Ending> {
         let RangeRequest::Piece(piece) = &flight.request else { return None };
         self.todo.push(Portion::new(Writes::clone(&piece.writes), piece.claims.clone()));
         let gives_up = self.has_asked && cx.is_mutant(Mutant::UnknownAsAborted);
@@ -153,7 +155,7 @@ impl Gateway {
         known: Timestamp,
         operation: &mut Operation,
         now: Timestamp,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Result<Commit, Refusal> {
         let open = self.transactions.get_mut(&transaction.number);
         let Some(mut commit) = open.and_then(|open| open.commit.take()) else {
@@ -176,7 +178,7 @@ impl Gateway {
         known: Timestamp,
         operation: &mut Operation,
         now: Timestamp,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Result<Commit, Refusal> {
         let mut size = Size { weight: 0, bytes: 0, has_removals: false, fullest: cx.fullest };
         size.add(operation, cx)?;
@@ -227,7 +229,7 @@ impl Gateway {
         &mut self,
         commit: &mut Commit,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let (local, limit) = (cx.local, cx.local.settings.groups.part_bytes);
         if let Some(anchor) = commit.anchor.as_ref().filter(|_| commit.failure.is_some()) {
@@ -294,7 +296,7 @@ impl Gateway {
         (route, step): (&Route, Step),
         (span, writes, claims): (Span, Writes, Vec<Claim>),
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) {
         let Commit { id, owner, known, now, .. } = *commit;
         self.transactions.get_mut(&owner.id.number).into_iter().for_each(|open| open.visit(route));
@@ -305,7 +307,7 @@ impl Gateway {
 
     /// Returns the commits that this gateway will never ask about again. A slow one is an
     /// exception, so that the ranges need not keep the outcomes of all later ones.
-    fn settled(&self, cx: &Context<'_>) -> Settled {
+    fn settled(&self, cx: &Context<'_, impl Parent>) -> Settled {
         let is_slow = |since: u64| cx.local.now - since > cx.local.settings.retry;
         let slow = self.commits.iter().take_while(|(_, since)| is_slow(**since));
         let except = Vec::from_iter(slow.map(|(sequence, _)| *sequence));
@@ -330,7 +332,7 @@ fn is_partial(request: &Request) -> bool {
 
 impl Size {
     /// Adds the writes of a call, and checks the limits.
-    fn add(&mut self, operation: &Operation, cx: &Context<'_>) -> Result<(), Refusal> {
+    fn add(&mut self, operation: &Operation, cx: &Context<'_, impl Parent>) -> Result<(), Refusal> {
         let (writes, settings) = (&operation.writes, &cx.local.settings);
         self.weight += writes.weight() as u64;
         self.bytes += operation.bytes;

@@ -4,7 +4,6 @@
 //! answer, and divides its work anew when a route changes. Only gateways read TrueTime.
 
 mod commits;
-mod operation;
 mod read_set;
 mod reads;
 mod transactions;
@@ -24,15 +23,17 @@ use served::Output;
 use spanner_keys::{Refusal, Request, Response, SessionNumber, Timestamp, TransactionNumber};
 use truetime::{Status, TrueTime};
 
-use crate::message::{self, Answer, Message, RangeId, RangeRequest, RequestId};
+use crate::interface::{Parent, Reply, Timer};
+use crate::local::{Counts, Local};
+use crate::message::{self, Answer, Message, RangeRequest, RequestId};
 use crate::mutant::Mutant;
-use crate::node::{Counts, Local, Node, Reply, Timer};
+use crate::names::RangeId;
+use crate::operation::Operation;
 use crate::range::Range;
 use crate::routes::Route;
 use crate::settings::Ticks;
 use crate::work::Engine;
 use commits::Commit;
-pub use operation::Operation;
 use reads::Reading;
 use transactions::{Open, check_order};
 use unlocks::Unlocking;
@@ -45,7 +46,7 @@ const TIME_AHEAD: &str = "A timestamp is ahead of the time that has certainly pa
 type Outcome = Result<Response, Refusal>;
 
 /// What the gateway sees of its node.
-pub struct Context<'a> {
+pub struct Context<'a, P: Parent> {
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
     pub engine: &'a mut Engine,
@@ -54,7 +55,7 @@ pub struct Context<'a> {
     /// The size of the replicas on the fullest node.
     pub fullest: u64,
     pub counts: &'a mut Counts,
-    pub out: &'a mut Out<Node>,
+    pub out: &'a mut Out<P>,
 }
 
 /// The calls and transactions of one node's clients.
@@ -134,7 +135,7 @@ type Ending = (Outcome, Timestamp);
 
 impl Gateway {
     /// Begins a call.
-    pub fn call(&mut self, id: u64, operation: Operation, cx: &mut Context<'_>) {
+    pub fn call(&mut self, id: u64, operation: Operation, cx: &mut Context<'_, impl Parent>) {
         let done = Output::Reply { id, reply: Reply::Keys(Ok(Response::Done)) };
         let (transaction, session) = match operation.request {
             Request::Abort(number) => {
@@ -177,7 +178,7 @@ impl Gateway {
     }
 
     /// Lets the call `id` wait for the result of an earlier one.
-    pub fn resume(&mut self, id: u64, earlier: u64, cx: &mut Context<'_>) {
+    pub fn resume(&mut self, id: u64, earlier: u64, cx: &mut Context<'_, impl Parent>) {
         let Some(mut task) = self.tasks.remove(&earlier) else {
             let refusal = Refusal::Unknown("The node has given the call up.".into());
             return cx.out.indicate(Output::Reply { id, reply: Reply::Keys(Err(refusal)) });
@@ -194,7 +195,7 @@ impl Gateway {
     }
 
     /// Handles the answer of a leader.
-    pub fn answer(&mut self, id: RequestId, answer: Answer, cx: &mut Context<'_>) {
+    pub fn answer(&mut self, id: RequestId, answer: Answer, cx: &mut Context<'_, impl Parent>) {
         let Some(task) = self.tasks.get_mut(&id.1) else { return };
         let Some(index) = task.requests.flights.iter().position(|it| it.id == id) else { return };
         (task.requests.heard, task.requests.flights[index].heard) = (cx.local.now, cx.local.now);
@@ -221,7 +222,7 @@ impl Gateway {
     }
 
     /// Continues all calls, because a route has changed, the node has the time, or a tick is over.
-    pub fn review(&mut self, cx: &mut Context<'_>) {
+    pub fn review(&mut self, cx: &mut Context<'_, impl Parent>) {
         for (_, mut task) in mem::take(&mut self.tasks) {
             let is_stale = |flight: &mut Flight| {
                 cx.local
@@ -243,7 +244,7 @@ impl Gateway {
     }
 
     /// Repeats requests, and ends the calls that have waited too long.
-    pub fn tick(&mut self, cx: &mut Context<'_>) {
+    pub fn tick(&mut self, cx: &mut Context<'_, impl Parent>) {
         let (now, settings) = (cx.local.now, &cx.local.settings);
         let period = settings.retention.as_nanos() / 2 / settings.groups.tick.as_nanos().max(1);
         if now.is_multiple_of((period as u64).max(1)) {
@@ -273,7 +274,7 @@ impl Gateway {
     }
 
     /// Returns the results whose times have passed (§4.1.2, commit wait).
-    pub fn end_waits(&mut self, has_fired: bool, cx: &mut Context<'_>) {
+    pub fn end_waits(&mut self, has_fired: bool, cx: &mut Context<'_, impl Parent>) {
         self.timer.take_if(|_| has_fired);
         while let Some(&(until, number)) = self.waits.first() {
             // Without the time, a tick continues the call.
@@ -302,7 +303,12 @@ impl Gateway {
     }
 
     /// Takes a call as far as it can go, or to an ending, and keeps it unless it has replied.
-    fn advance(&mut self, mut task: Box<Task>, ending: Option<Ending>, cx: &mut Context<'_>) {
+    fn advance(
+        &mut self,
+        mut task: Box<Task>,
+        ending: Option<Ending>,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         let number = task.requests.task;
         let mut ending = ending.or_else(|| self.start(&mut task, cx));
         if ending.is_none() {
@@ -351,7 +357,7 @@ impl Gateway {
     }
 
     /// Turns an operation into its job, if the node has the time.
-    fn start(&mut self, task: &mut Task, cx: &mut Context<'_>) -> Option<Ending> {
+    fn start(&mut self, task: &mut Task, cx: &mut Context<'_, impl Parent>) -> Option<Ending> {
         let Job::Starting(operation) = &mut task.job else { return None };
         let open = task.transaction.and_then(|number| self.transactions.get(&number));
         let is_aborted = task.transaction.is_some() && open.is_none_or(|open| open.is_aborted);
@@ -410,7 +416,7 @@ impl Gateway {
     }
 }
 
-impl Context<'_> {
+impl<P: Parent> Context<'_, P> {
     fn is_mutant(&self, mutant: Mutant) -> bool {
         self.local.mutant == Some(mutant)
     }
@@ -443,7 +449,7 @@ impl Requests {
         route: &Route,
         request: RangeRequest,
         places: Vec<usize>,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) {
         self.add(route, request, places, cx).send(cx);
     }
@@ -454,7 +460,7 @@ impl Requests {
         route: &Route,
         request: RangeRequest,
         places: Vec<usize>,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> &mut Flight {
         self.last_number += 1;
         self.flights.push_mut(Flight {
@@ -471,7 +477,7 @@ impl Requests {
 }
 
 impl Flight {
-    fn send(&mut self, cx: &mut Context<'_>) {
+    fn send(&mut self, cx: &mut Context<'_, impl Parent>) {
         self.sent = cx.local.now;
         // Harmless to forget: after a crash the gateway has another number of its start, so its
         // transactions expire and their answers are dropped.
@@ -480,7 +486,7 @@ impl Flight {
 }
 
 /// Returns the result of a call that has lost its patience or its client.
-fn give_up(job: &Job, cx: &Context<'_>) -> Option<Ending> {
+fn give_up(job: &Job, cx: &Context<'_, impl Parent>) -> Option<Ending> {
     let no_time = || match cx.time.status(cx.out.now()) {
         Status::Serving => String::from(TIME_AHEAD),
         status => status.to_string(),

@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 
 use spanner_keys::{Span, Timestamp};
 
-use crate::message::{Claim, Token};
+use crate::message::Claim;
+use crate::names::Token;
 use crate::spans::Keys;
 
 /// The keys that a transaction has read under locks.

@@ -11,8 +11,10 @@ use model::NodeId;
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
-use crate::message::{Answer, Attempt, Contender, Message, RangeRequest, Reads};
+use crate::interface::Parent;
+use crate::message::{Answer, Attempt, Message, RangeRequest, Reads};
 use crate::mutant::Mutant;
+use crate::names::Contender;
 use crate::range::Budget;
 use crate::routes::{Route, Routes};
 use crate::spans::{ITEM_BYTES, Keys};
@@ -46,7 +48,7 @@ impl Reading {
         view: View,
         known: Timestamp,
         now: Timestamp,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Result<Option<Reading>, Refusal> {
         let lease = cx.local.settings.lease.as_micros() as u64;
         let at = match view.time() {
@@ -98,7 +100,7 @@ impl Reading {
     }
 
     /// Returns the follower that should get the reads of a range whose leader is in another region.
-    fn nearby_replica(&self, route: &Route, cx: &Context<'_>) -> Option<NodeId> {
+    fn nearby_replica(&self, route: &Route, cx: &Context<'_, impl Parent>) -> Option<NodeId> {
         let (me, localities) = (cx.local.me, &cx.local.localities);
         let is_stale = self.is_past && self.locker.is_none() && self.attempt.is_none();
         if !is_stale || self.needs_leaders || localities.share_region(me, route.leader)? {
@@ -115,7 +117,7 @@ impl Reading {
         &mut self,
         route: &Route,
         budget: &mut Budget,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Result<(), Ending>> {
         let place = *self.todo.front().filter(|_| self.is_past && !budget.is_spent())?;
         let range = cx.groups.get(route.range)?.machine();
@@ -147,7 +149,7 @@ impl Gateway {
         &mut self,
         reading: &mut Reading,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
         while requests.flights.len() < local.settings.batches.reads
@@ -263,7 +265,7 @@ impl Gateway {
         &mut self,
         reading: &Reading,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> bool {
         let Reading { locker, now, known, .. } = *reading;
         let Some((owner, _)) = locker else { return true };

@@ -11,8 +11,10 @@ use spanner_keys::{
 use super::commits::Commit;
 use super::read_set::ReadSet;
 use super::{Context, Gateway, Job, Outcome, Task};
-use crate::message::{Claim, Message, RangeRequest, TransactionId};
-use crate::node::Local;
+use crate::interface::Parent;
+use crate::local::Local;
+use crate::message::{Claim, Message, RangeRequest};
+use crate::names::TransactionId;
 use crate::routes::Route;
 use crate::spans::Keys;
 
@@ -52,7 +54,7 @@ impl Open {
     }
 
     /// Tells the ranges that the transaction has certainly aborted. A probe repairs a loss.
-    fn release(&mut self, number: TransactionNumber, cx: &mut Context<'_>) {
+    fn release(&mut self, number: TransactionNumber, cx: &mut Context<'_, impl Parent>) {
         let (id, local) = (cx.name(number), cx.local);
         self.is_aborted = true;
         for span in core::mem::take(&mut self.visited) {
@@ -67,7 +69,7 @@ impl Open {
     }
 }
 
-impl Context<'_> {
+impl<P: Parent> Context<'_, P> {
     pub(super) fn name(&self, number: TransactionNumber) -> TransactionId {
         TransactionId { gateway: self.local.me, boot: self.local.boot, number }
     }
@@ -95,7 +97,7 @@ impl Gateway {
         number: TransactionNumber,
         session: SessionNumber,
         task: u64,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) {
         let open = self.transactions.entry(number).or_default();
         open.session = session;
@@ -107,14 +109,14 @@ impl Gateway {
     }
 
     /// Aborts a transaction that an older one waits for, unless it has committed.
-    pub fn wound(&mut self, id: TransactionId, cx: &mut Context<'_>) {
+    pub fn wound(&mut self, id: TransactionId, cx: &mut Context<'_, impl Parent>) {
         if id == cx.name(id.number) {
             self.interrupt(id.number, wounded(), cx);
         }
     }
 
     /// Ends a transaction for its client.
-    pub(super) fn abort(&mut self, number: TransactionNumber, cx: &mut Context<'_>) {
+    pub(super) fn abort(&mut self, number: TransactionNumber, cx: &mut Context<'_, impl Parent>) {
         self.interrupt(
             number,
             Refusal::Aborted("The client has aborted the transaction.".into()),
@@ -127,7 +129,12 @@ impl Gateway {
     }
 
     /// Cleans up after a call that has its result.
-    pub(super) fn conclude(&mut self, task: &mut Task, outcome: &Outcome, cx: &mut Context<'_>) {
+    pub(super) fn conclude(
+        &mut self,
+        task: &mut Task,
+        outcome: &Outcome,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         task.requests.flights.clear();
         if let Job::Commit(commit) = &task.job {
             if let Ok(Response::Done) = outcome
@@ -164,7 +171,12 @@ impl Gateway {
         }
     }
 
-    fn interrupt(&mut self, number: TransactionNumber, reason: Refusal, cx: &mut Context<'_>) {
+    fn interrupt(
+        &mut self,
+        number: TransactionNumber,
+        reason: Refusal,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         let Some(open) = self.transactions.get_mut(&number) else { return };
         let Some(mut task) = open.task.and_then(|task| self.tasks.remove(&task)) else {
             cx.counts.aborts += u64::from(!open.is_aborted);

@@ -6,7 +6,9 @@ use alloc::vec::Vec;
 use spanner_keys::{Response, Span, Timestamp};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
-use crate::message::{Answer, RangeRequest, Status, TransactionId};
+use crate::interface::Parent;
+use crate::message::{Answer, RangeRequest, Status};
+use crate::names::TransactionId;
 use crate::spans::Keys;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -66,7 +68,7 @@ impl Gateway {
         &mut self,
         unlocking: &mut Unlocking,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let local = cx.local;
         while requests.flights.len() < local.settings.batches.confirmations

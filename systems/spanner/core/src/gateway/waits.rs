@@ -8,12 +8,14 @@
 use spanner_keys::{Refusal, Timestamp, TransactionNumber};
 
 use super::{Context, Gateway, Job, Requests, Task};
-use crate::message::{Message, RangeRequest, RequestId, TransactionId, Waiter};
+use crate::interface::Parent;
+use crate::message::{Message, RangeRequest, RequestId, Waiter};
 use crate::mutant::Mutant;
+use crate::names::TransactionId;
 
 impl Gateway {
     /// Continues a search for a deadlock at the holder of a lock.
-    pub fn chase(&self, path: &[Waiter], holder: TransactionId, cx: &mut Context<'_>) {
+    pub fn chase(&self, path: &[Waiter], holder: TransactionId, cx: &mut Context<'_, impl Parent>) {
         if holder != cx.name(holder.number) {
             return;
         }
@@ -40,7 +42,7 @@ impl Gateway {
     }
 
     /// Fails the call of a request, unless that request has been answered.
-    pub fn end_wait(&mut self, id: RequestId, reason: Refusal, cx: &mut Context<'_>) {
+    pub fn end_wait(&mut self, id: RequestId, reason: Refusal, cx: &mut Context<'_, impl Parent>) {
         let Some(task) = self.tasks.get(&id.1) else { return };
         let waits = task.requests.flights.iter().any(|flight| flight.id == id);
         if waits && matches!(reason, Refusal::Busy | Refusal::Deadlock) {
@@ -49,7 +51,11 @@ impl Gateway {
     }
 
     /// Lets the call of a transaction fail as soon as it waits for a lock.
-    pub(super) fn withdraw(&mut self, number: TransactionNumber, cx: &mut Context<'_>) {
+    pub(super) fn withdraw(
+        &mut self,
+        number: TransactionNumber,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         let call = self.transactions.get(&number).and_then(|open| open.task);
         if let Some(task) = call.and_then(|call| self.tasks.get_mut(&call)) {
             task.is_withdrawn = true;
@@ -58,7 +64,12 @@ impl Gateway {
     }
 
     /// Ends a call that waits. A commit aborts, and a read leaves its transaction as it is.
-    pub(super) fn fail_call(&mut self, number: u64, reason: Refusal, cx: &mut Context<'_>) {
+    pub(super) fn fail_call(
+        &mut self,
+        number: u64,
+        reason: Refusal,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         let Some(mut task) = self.tasks.remove(&number) else { return };
         task.requests.withdraw(cx);
         let ending = match &mut task.job {
@@ -71,12 +82,12 @@ impl Gateway {
 
 impl Requests {
     /// Asks the leaders to give up those of the requests that wait for locks.
-    pub(super) fn withdraw(&self, cx: &mut Context<'_>) {
+    pub(super) fn withdraw(&self, cx: &mut Context<'_, impl Parent>) {
         self.tell(RangeRequest::Withdraw, cx);
     }
 
     /// Sends the leader of each request a message about it.
-    fn tell(&self, about: impl Fn(RequestId) -> RangeRequest, cx: &mut Context<'_>) {
+    fn tell(&self, about: impl Fn(RequestId) -> RangeRequest, cx: &mut Context<'_, impl Parent>) {
         for flight in &self.flights {
             // Harmless to forget: it can only end a wait, and is repeated while that lasts.
             cx.out.send(flight.leader, Message::Request(flight.range, None, about(flight.id)));
@@ -89,7 +100,7 @@ impl Requests {
 /// It prefers a transaction that is not patient, whose client expects conflicts. Next comes a
 /// commit, which may block reads, and last the youngest transaction. A cycle without a patient
 /// transaction ends with a wound, like any other conflict among its members.
-fn break_cycle(cycle: &[Waiter], cx: &mut Context<'_>) {
+fn break_cycle(cycle: &[Waiter], cx: &mut Context<'_, impl Parent>) {
     let lockers = || cycle.iter().filter_map(|waiter| Some((waiter, waiter.owner?)));
     let last = lockers().max_by_key(|(it, owner)| (!owner.id.is_patient(), it.is_commit, *owner));
     let Some((victim, owner)) = last else { return };

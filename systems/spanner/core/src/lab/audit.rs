@@ -12,9 +12,8 @@ use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 use super::disk::Drive;
 use super::script::{Id, encode};
 use super::session::Session;
-use crate::message::{
-    Answer, Attempt, CommitId, Piece, RangeRequest, Reads, RequestId, Step, Token,
-};
+use crate::message::{Answer, Attempt, Piece, RangeRequest, Reads, RequestId, Step};
+use crate::names::{CommitId, Token};
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, TransactionId};
 

@@ -10,7 +10,7 @@ use super::audit::{LockedRead, Reign};
 use super::disk::{Drive, are_equal};
 use super::server::Server;
 use crate::leader::Leader;
-use crate::message::CommitId;
+use crate::names::CommitId;
 use crate::range::Target;
 use crate::spans::{Key, Keys};
 use crate::{Node, Range, RangeId};

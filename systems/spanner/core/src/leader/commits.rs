@@ -7,8 +7,10 @@ use spanner_keys::{Lock, Refusal, Span, Timestamp};
 
 use super::locks::Promise;
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
-use crate::message::{Answer, CommitId, Piece, RangeRequest, Step, TransactionId};
+use crate::interface::Parent;
+use crate::message::{Answer, Piece, RangeRequest, Step};
 use crate::mutant::Mutant;
+use crate::names::{CommitId, TransactionId};
 use crate::range::{Change, Preparation, RangeCommand, Target, Writes};
 use crate::spans::{ITEM_BYTES, Keys, between};
 use crate::work::{MAX_MISSES, MAX_PINS};
@@ -20,7 +22,7 @@ impl Leader {
         &mut self,
         piece: &Piece,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         let outcome = cx.range.outcome(piece.commit, cx.local.mutant);
         match (outcome, parked.memo.take()) {
@@ -76,7 +78,7 @@ impl Leader {
         &mut self,
         commit: CommitId,
         owner: TransactionId,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) {
         match (cx.range.prepared.get(&commit), self.locks.owners.get_mut(&owner)) {
             (Some(prepared), Some(owner)) => {
@@ -110,7 +112,7 @@ impl Leader {
 
     /// Ends a transaction without writes. It takes effect at the start of its commit call: it had
     /// all its locks then, and later writes come after that time.
-    fn validate(&mut self, piece: &Piece, cx: &mut Context<'_>) -> Progress {
+    fn validate(&mut self, piece: &Piece, cx: &mut Context<'_, impl Parent>) -> Progress {
         if !self.has_lease(piece.now, piece.now, cx) {
             return Progress::Wait;
         }
@@ -121,7 +123,7 @@ impl Leader {
     }
 
     /// Returns the locks for the writes of a piece.
-    fn targets(&self, piece: &Piece, cx: &Context<'_>) -> Vec<Target> {
+    fn targets(&self, piece: &Piece, cx: &Context<'_, impl Parent>) -> Vec<Target> {
         let writes = &piece.writes;
         let settings = &cx.local.settings;
         let spans = writes.clears.iter().chain(&writes.fences).cloned().map(Target::Span);
@@ -170,7 +172,7 @@ impl Leader {
         piece: &Piece,
         targets: Vec<Target>,
         parked: &mut Parked,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Progress {
         let probe_at = cx.local.now + cx.local.settings.retry;
         self.locks.enter(piece.owner, probe_at);
@@ -212,7 +214,7 @@ impl Leader {
 fn refusal(
     piece: &Piece,
     parked: &mut Parked,
-    cx: &Context<'_>,
+    cx: &Context<'_, impl Parent>,
 ) -> Result<Option<(Refusal, Timestamp)>, Vec<Fetch>> {
     let is_touched = |span: &Span| touches(&piece.writes, span);
     if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {

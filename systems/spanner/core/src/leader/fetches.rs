@@ -12,6 +12,7 @@ use lsm::tree::{BlockId, Fetch, Pins};
 use spanner_keys::{Refusal, Timestamp};
 
 use super::{Context, Leader};
+use crate::interface::Parent;
 use crate::work;
 
 /// The blocks that a request needs.
@@ -44,7 +45,7 @@ impl Leader {
         &self,
         fetches: Vec<Fetch>,
         needs: &mut Needs,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<(Refusal, Timestamp)> {
         if let Some(why) = needs.failure.take() {
             let text = format!("The data of {} is damaged on {}: {why}.", self.id, cx.local.me);

@@ -24,7 +24,7 @@ use core::ops::Range;
 use bytes::Bytes;
 use spanner_keys::{Lock, Span, Timestamp};
 
-use crate::message::{CommitId, Contender, RangeId, Token, TransactionId};
+use crate::names::{CommitId, Contender, RangeId, Token, TransactionId};
 use crate::range::{Holding, Target};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;

@@ -22,11 +22,11 @@ use groups::Groups;
 use model::{NodeId, Out};
 use spanner_keys::{Refusal, Span, Timestamp};
 
-use crate::message::{
-    Answer, Claim, CommitId, Contender, Message, RangeId, RangeRequest, RequestId, TransactionId,
-};
+use crate::interface::{Parent, Wait};
+use crate::local::{Counts, Local};
+use crate::message::{Advice, Answer, Claim, Message, RangeRequest, RequestId};
 use crate::mutant::Mutant;
-use crate::node::{Advice, Counts, Local, Node, Wait};
+use crate::names::{CommitId, Contender, RangeId, TransactionId};
 use crate::range::{Range, RangeCommand};
 use crate::settings::Ticks;
 use crate::work::Engine;
@@ -42,7 +42,7 @@ use waits::Blockage;
 const PARKED_RETRIES: Ticks = 4;
 
 /// What a leader sees of its node.
-pub struct Context<'a> {
+pub struct Context<'a, P: Parent> {
     pub range: &'a Range,
     pub local: &'a Local,
     pub groups: &'a Groups<Range>,
@@ -50,7 +50,7 @@ pub struct Context<'a> {
     pub counts: &'a mut Counts,
     /// Unused numbers of ranges.
     pub numbers: &'a mut core::ops::Range<u64>,
-    pub out: &'a mut Out<Node>,
+    pub out: &'a mut Out<P>,
 }
 
 /// The state of the leader of a range.
@@ -138,7 +138,7 @@ enum Progress {
     Drop,
 }
 
-impl Context<'_> {
+impl<P: Parent> Context<'_, P> {
     fn is_mutant(&self, mutant: Mutant) -> bool {
         self.local.mutant == Some(mutant)
     }
@@ -206,7 +206,7 @@ impl Leader {
         from: NodeId,
         id: Option<RequestId>,
         request: RangeRequest,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) {
         let now = cx.local.now;
         if let Some(id) = id
@@ -242,7 +242,7 @@ impl Leader {
         &mut self,
         command: &RangeCommand,
         ended: Option<TransactionId>,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) {
         self.applied += 1;
         assert!(self.applied <= self.proposed, "A leader is told only of its own commands.");
@@ -281,7 +281,7 @@ impl Leader {
     ///
     /// It ends, because each further round follows the end of a request or a new victim. A victim's
     /// request must rest: it could take its first locks again, and be wounded for ever.
-    pub fn wake(&mut self, cx: &mut Context<'_>) {
+    pub fn wake(&mut self, cx: &mut Context<'_, impl Parent>) {
         while mem::take(&mut self.is_stirred) && !self.parked.is_empty() {
             let mut waiting = mem::take(&mut self.parked);
             waiting.sort_by_key(Parked::contender);
@@ -337,7 +337,7 @@ impl Leader {
         })
     }
 
-    fn examine(&mut self, mut parked: Parked, cx: &mut Context<'_>) {
+    fn examine(&mut self, mut parked: Parked, cx: &mut Context<'_, impl Parent>) {
         parked.blockage = None;
         let progress = match parked.request.clone() {
             RangeRequest::Piece(piece) => self.take_piece(&piece, &mut parked, cx),
@@ -399,7 +399,7 @@ impl Leader {
     }
 
     /// Ends a request that has weakened some locks, so that the waiting ones try again.
-    fn end_unlock(&mut self, owner: TransactionId, cx: &Context<'_>) -> Progress {
+    fn end_unlock(&mut self, owner: TransactionId, cx: &Context<'_, impl Parent>) -> Progress {
         self.parked.iter_mut().for_each(|other| other.blockage = None);
         self.is_stirred = true;
         let span = cx.range.head.span.clone();
@@ -415,7 +415,7 @@ impl Leader {
     }
 
     /// Lets the parked requests try again, which may wound, and drops those that nobody repeats.
-    fn review_parked(&mut self, cx: &mut Context<'_>) {
+    fn review_parked(&mut self, cx: &mut Context<'_, impl Parent>) {
         let limit = PARKED_RETRIES * cx.local.settings.retry;
         self.parked.retain(|parked| cx.local.now - parked.repeated_at <= limit);
         for parked in &mut self.parked {

@@ -11,8 +11,10 @@ use spanner_keys::{Lock, Page, Read, Span, Timestamp};
 
 use super::waits::{Availability, Blockage};
 use super::{Context, Leader, Parked, Progress, refuse};
-use crate::message::{Answer, Attempt, Claim, Reads, TransactionId};
+use crate::interface::Parent;
+use crate::message::{Answer, Attempt, Claim, Reads};
 use crate::mutant::Mutant;
+use crate::names::TransactionId;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
 use crate::work::{self, MAX_MISSES, MAX_PINS};
@@ -24,7 +26,7 @@ impl Leader {
         reads: &Reads,
         attempt: Option<Attempt>,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         if !self.has_lease(reads.at, reads.now, cx) {
             return Progress::Wait;
@@ -92,13 +94,13 @@ impl Leader {
         &self,
         fetches: Vec<Fetch>,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         self.await_blocks(fetches, &mut parked.needs, cx).map_or(Progress::Wait, refuse)
     }
 
     /// Returns the time that must pass before a client learns that it has these locks.
-    fn revealed_by_locks(&self, reads: &Reads, cx: &Context<'_>) -> Timestamp {
+    fn revealed_by_locks(&self, reads: &Reads, cx: &Context<'_, impl Parent>) -> Timestamp {
         let head = &cx.range.head;
         match reads.locker {
             None => Timestamp(0),
@@ -117,7 +119,7 @@ impl Leader {
         passed: &Target,
         mode: Lock,
         is_gentle: bool,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Target {
         let wide = self.locks.escalate(id, passed.clone(), mode, &cx.local.settings);
         if is_gentle && wide != *passed && self.locks.is_contested(id, &wide, mode) {
@@ -139,7 +141,12 @@ impl Leader {
     /// Returns whether no other leader writes up to this time, or inherits the same tokens. Those
     /// would vouch there for the locks that only this leader has. Otherwise it asks for a lease,
     /// whose entry also ends the inheritance.
-    pub(super) fn has_lease(&mut self, at: Timestamp, now: Timestamp, cx: &Context<'_>) -> bool {
+    pub(super) fn has_lease(
+        &mut self,
+        at: Timestamp,
+        now: Timestamp,
+        cx: &Context<'_, impl Parent>,
+    ) -> bool {
         self.needed_at = self.needed_at.max(now).max(at);
         let head = &cx.range.head;
         let has_lease = at <= head.lease.max(head.closed) && head.inherited.is_empty();
@@ -150,7 +157,7 @@ impl Leader {
     }
 
     /// Extends the lease if a gateway has needed it within its second half.
-    pub(super) fn renew_lease(&mut self, cx: &Context<'_>) {
+    pub(super) fn renew_lease(&mut self, cx: &Context<'_, impl Parent>) {
         let length = cx.local.settings.lease.as_micros() as u64;
         let is_ending = self.needed_at.0.saturating_add(length / 2) > cx.range.head.lease.0;
         let is_due = is_ending || !cx.range.head.inherited.is_empty();
@@ -169,7 +176,7 @@ impl Leader {
         target: &Target,
         at: Timestamp,
         parked: &mut Parked,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> bool {
         let may_write =
             |id: &_| self.locks.owners[id].promise.as_ref().is_some_and(|it| it.at <= at);
@@ -187,7 +194,7 @@ fn read_first(
     at: Timestamp,
     budget: &mut Budget,
     pins: &Pins,
-    cx: &mut Context<'_>,
+    cx: &mut Context<'_, impl Parent>,
 ) -> Result<Option<Seen>, Vec<Fetch>> {
     let mut reader = Reader::new(cx.engine.cache(), pins);
     match cx.range.read(&reads[0], (at, cx.local.scanner), budget, &mut reader) {

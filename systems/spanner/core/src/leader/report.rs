@@ -5,8 +5,8 @@ use alloc::collections::BTreeSet;
 use spanner_keys::report::{Held, Locks, Name, Wait};
 
 use super::Leader;
+use crate::local::Local;
 use crate::message::RequestId;
-use crate::node::Local;
 
 impl Leader {
     /// Adds them to a report. The locks of keys that begin with `detailed` stay apart.

@@ -12,14 +12,16 @@ use spanner_keys::{Span, Timestamp};
 
 use super::locks::Promise;
 use super::{Context, Leader, Parked, Phase, Progress};
-use crate::message::{Answer, CommitId, Message, RangeId, RangeRequest, TransactionId};
+use crate::interface::Parent;
+use crate::message::{Answer, Message, RangeRequest};
 use crate::mutant::Mutant;
+use crate::names::{CommitId, RangeId, TransactionId};
 use crate::range::RangeCommand;
 use crate::spans::Keys;
 
 impl Leader {
     /// As the coordinator, tells the participants of a decision that was just applied.
-    pub(super) fn begin_resolution(&mut self, commit: CommitId, cx: &mut Context<'_>) {
+    pub(super) fn begin_resolution(&mut self, commit: CommitId, cx: &mut Context<'_, impl Parent>) {
         let Some((at, spans)) = cx.range.head.outcomes.decisions.get(&commit) else { return };
         announce(self.id, commit, *at, spans, cx);
         match cx.is_mutant(Mutant::ForgetsDecision) {
@@ -50,7 +52,7 @@ impl Leader {
         anchor: &[u8],
         asker: Option<RangeId>,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         if !cx.range.head.span.contains(anchor) {
             return Progress::Drop;
@@ -72,7 +74,7 @@ impl Leader {
         at: Option<Timestamp>,
         asker: Option<RangeId>,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         // A deposed leader may never have seen the prepare, but then its safe time is before it.
         if !cx.range.prepared.contains_key(&commit)
@@ -93,7 +95,7 @@ impl Leader {
         &mut self,
         commit: CommitId,
         at: Option<Timestamp>,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) {
         if self.resolving.insert(commit) {
             self.floor = self.floor.max(at.unwrap_or_default());
@@ -110,7 +112,11 @@ impl Leader {
     }
 
     /// Ends a transaction that has certainly aborted.
-    pub(super) fn release(&mut self, id: TransactionId, cx: &mut Context<'_>) -> Progress {
+    pub(super) fn release(
+        &mut self,
+        id: TransactionId,
+        cx: &mut Context<'_, impl Parent>,
+    ) -> Progress {
         self.parked.retain(|parked| parked.contender().is_none_or(|it| it.id != id));
         match self.locks.owners.get(&id).and_then(|owner| owner.promise.as_ref()) {
             Some(promise) => self.propose_resolution(promise.commit, None, cx),
@@ -121,7 +127,7 @@ impl Leader {
     }
 
     /// Ends a transaction whose gateway no longer runs it. A prepared one asks its coordinator.
-    pub(super) fn expire(&mut self, id: TransactionId, cx: &mut Context<'_>) {
+    pub(super) fn expire(&mut self, id: TransactionId, cx: &mut Context<'_, impl Parent>) {
         match self.locks.owners.get(&id).and_then(|owner| owner.promise.as_ref()) {
             Some(Promise { commit, anchor: Some(anchor), .. })
                 if !self.resolving.contains(commit) =>
@@ -140,7 +146,7 @@ impl Leader {
     }
 
     /// Asks the gateways about the transactions that have had their locks for a while.
-    pub(super) fn probe_owners(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn probe_owners(&mut self, cx: &mut Context<'_, impl Parent>) {
         let mut due = BTreeMap::<NodeId, Vec<TransactionId>>::new();
         for (id, owner) in
             self.locks.owners.iter_mut().filter(|(_, it)| it.probe_at <= cx.local.now)
@@ -158,7 +164,7 @@ impl Leader {
     }
 
     /// Repeats decisions that are not acknowledged, and forgets those that are.
-    pub(super) fn review_decisions(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn review_decisions(&mut self, cx: &mut Context<'_, impl Parent>) {
         let (now, decisions) = (cx.local.now, &cx.range.head.outcomes.decisions);
         for (commit, (spans, due)) in self.unresolved.iter_mut().filter(|(_, (_, due))| *due <= now)
         {
@@ -172,7 +178,13 @@ impl Leader {
     }
 }
 
-fn announce(me: RangeId, commit: CommitId, at: Timestamp, spans: &[Span], cx: &mut Context<'_>) {
+fn announce(
+    me: RangeId,
+    commit: CommitId,
+    at: Timestamp,
+    spans: &[Span],
+    cx: &mut Context<'_, impl Parent>,
+) {
     let local = cx.local;
     let mut routes = Vec::from_iter(spans.iter().flat_map(|span| local.routes.overlapping(span)));
     routes.sort_unstable_by_key(|route| route.range);

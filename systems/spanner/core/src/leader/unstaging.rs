@@ -10,7 +10,8 @@ use alloc::sync::Arc;
 use spanner_keys::Timestamp;
 
 use super::{Context, Leader, Phase};
-use crate::message::CommitId;
+use crate::interface::Parent;
+use crate::names::CommitId;
 use crate::range::{RangeCommand, Slice, Writes};
 use crate::settings::Ticks;
 use crate::work::{FileRead, StagedRead};
@@ -49,7 +50,7 @@ impl Leader {
     }
 
     /// Begins the next slice. No other read of this node has had the number.
-    pub fn unstage(&mut self, number: u64, cx: &mut Context<'_>) {
+    pub fn unstage(&mut self, number: u64, cx: &mut Context<'_, impl Parent>) {
         let Some((at, commit)) = self.next_to_unstage(cx.local.now) else { return };
         let Some(staged) = cx.range.staged.get(&commit) else {
             // A split has taken the transaction away.
@@ -71,7 +72,12 @@ impl Leader {
     }
 
     /// Takes the result of a read, which is `None` after a failure.
-    pub fn take_slice(&mut self, read: &StagedRead, slice: Option<Slice>, cx: &Context<'_>) {
+    pub fn take_slice(
+        &mut self,
+        read: &StagedRead,
+        slice: Option<Slice>,
+        cx: &Context<'_, impl Parent>,
+    ) {
         if self.unstaging.step != Step::Reading(read.number) {
             return;
         }
@@ -87,7 +93,12 @@ impl Leader {
     }
 
     /// Continues after a slice was applied.
-    pub(super) fn note_unstaged(&mut self, commit: CommitId, at: Timestamp, cx: &Context<'_>) {
+    pub(super) fn note_unstaged(
+        &mut self,
+        commit: CommitId,
+        at: Timestamp,
+        cx: &Context<'_, impl Parent>,
+    ) {
         self.unstaging.step = Step::Idle;
         if !cx.range.staged.contains_key(&commit) {
             self.end_unstaging(commit, at, cx);
@@ -101,7 +112,7 @@ impl Leader {
     }
 
     /// Goes on with the pieces in memory, whose last one releases the locks.
-    fn end_unstaging(&mut self, commit: CommitId, at: Timestamp, cx: &Context<'_>) {
+    fn end_unstaging(&mut self, commit: CommitId, at: Timestamp, cx: &Context<'_, impl Parent>) {
         self.unstaging.due.remove(&commit);
         self.resolving.remove(&commit);
         self.is_stirred = true;

@@ -24,9 +24,10 @@ use bytes::Bytes;
 use spanner_keys::{Read, Span, Timestamp};
 
 use super::{Context, Leader, Parked, Phase, Progress};
-use crate::message::{Answer, RangeId, RangeRequest};
+use crate::interface::Parent;
+use crate::message::{Advice, Answer, RangeRequest};
 use crate::mutant::Mutant;
-use crate::node::Advice;
+use crate::names::RangeId;
 use crate::range::{Holding, RangeCommand};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
@@ -93,7 +94,12 @@ impl Load {
 
 impl Leader {
     /// Does what is due. No client reads before `horizon`, and no collection may pass `limit`.
-    pub fn tick(&mut self, horizon: Timestamp, limit: Timestamp, cx: &mut Context<'_>) {
+    pub fn tick(
+        &mut self,
+        horizon: Timestamp,
+        limit: Timestamp,
+        cx: &mut Context<'_, impl Parent>,
+    ) {
         let now = cx.local.now;
         self.review_parked(cx);
         self.demand.review(cx.local.me, now);
@@ -138,7 +144,7 @@ impl Leader {
     }
 
     /// Stops serving, and ends the lease, so that a successor can write at once (§4.1.1).
-    pub fn abdicate(&mut self, cx: &mut Context<'_>) {
+    pub fn abdicate(&mut self, cx: &mut Context<'_, impl Parent>) {
         // Raft gives a transfer up after an election timeout.
         self.phase = Phase::Abdicating(cx.local.now + cx.local.settings.groups.election + 2);
         let locks = self.holdings(&cx.range.head.span, cx);
@@ -149,7 +155,7 @@ impl Leader {
         &mut self,
         key: Bytes,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         let head = &cx.range.head;
         if !head.span.contains(&key) {
@@ -166,7 +172,7 @@ impl Leader {
     }
 
     /// Serves again after a split. The prepared transactions that went to the new range are gone.
-    pub(super) fn end_split(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn end_split(&mut self, cx: &mut Context<'_, impl Parent>) {
         let has_left = |it: &super::locks::Promise| !cx.range.prepared.contains_key(&it.commit);
         let left =
             self.locks.owners.iter().filter(|(_, it)| it.promise.as_ref().is_some_and(has_left));
@@ -176,7 +182,7 @@ impl Leader {
         cx.counts.splits += 1;
     }
 
-    fn split(&mut self, key: Bytes, is_pinned: bool, cx: &mut Context<'_>) {
+    fn split(&mut self, key: Bytes, is_pinned: bool, cx: &mut Context<'_, impl Parent>) {
         let Some(number) = cx.numbers.next() else { return };
         let right = Span { start: key.clone(), end: cx.range.head.span.end.clone() };
         let mut locks = self.holdings(&right, cx);
@@ -189,7 +195,7 @@ impl Leader {
     }
 
     /// Returns the locks for another leader, without those that a command in flight ends.
-    fn holdings(&mut self, span: &Span, cx: &Context<'_>) -> Vec<Holding> {
+    fn holdings(&mut self, span: &Span, cx: &Context<'_, impl Parent>) -> Vec<Holding> {
         let limit = cx.local.settings.lock_bytes.saturating_mul(HANDED_SHARES);
         let mut holdings = self.locks.hand_over(span, limit);
         holdings.retain(|holding| {
@@ -199,7 +205,7 @@ impl Leader {
         holdings
     }
 
-    fn should_merge(&mut self, cx: &mut Context<'_>) -> bool {
+    fn should_merge(&mut self, cx: &mut Context<'_, impl Parent>) -> bool {
         let (head, settings) = (&cx.range.head, &cx.local.settings);
         let Some(left) = cx.local.routes.before(Some(&head.span.start)) else { return false };
         if !self.is_idle() || !cx.groups.is_live(left.leader) {
@@ -223,7 +229,7 @@ impl Leader {
 
     /// Returns whether its files have just been read, or else lets them be. A frozen range serves
     /// nothing, and stays frozen for ever if no replica can read it.
-    fn has_sound_files(&mut self, cx: &mut Context<'_>) -> bool {
+    fn has_sound_files(&mut self, cx: &mut Context<'_, impl Parent>) -> bool {
         let now = cx.local.now;
         if cx.range.versions.files().is_empty() || now < self.sound_until {
             return true;
@@ -236,13 +242,13 @@ impl Leader {
     }
 
     /// Lets it freeze for a merge, because all its files have been read.
-    pub fn note_sound_files(&mut self, cx: &Context<'_>) {
+    pub fn note_sound_files(&mut self, cx: &Context<'_, impl Parent>) {
         self.sound_until = cx.local.now + cx.local.settings.merge_delay;
         self.pause_until = cx.local.now;
     }
 
     /// Sends a frozen range to the one before it. Its replicas end when a later route shows that.
-    fn offer_state(&mut self, cx: &mut Context<'_>) {
+    fn offer_state(&mut self, cx: &mut Context<'_, impl Parent>) {
         let left = cx.local.routes.before(Some(&cx.range.head.span.start));
         if let Some(left) = left.filter(|_| cx.local.now >= self.pause_until) {
             self.pause_until = cx.local.now + cx.local.settings.retry;
@@ -257,7 +263,7 @@ impl Leader {
         }
     }
 
-    fn collect(&mut self, horizon: Timestamp, limit: Timestamp, cx: &Context<'_>) {
+    fn collect(&mut self, horizon: Timestamp, limit: Timestamp, cx: &Context<'_, impl Parent>) {
         let (head, settings) = (&cx.range.head, &cx.local.settings);
         let pause = settings.retention.as_micros() as u64 / 2;
         let is_due =

@@ -19,8 +19,10 @@ use model::NodeId;
 use spanner_keys::{Lock, Refusal};
 
 use super::{Context, Leader, Parked, Progress};
-use crate::message::{Contender, Message, RangeRequest, RequestId, TransactionId, Waiter};
+use crate::interface::Parent;
+use crate::message::{Message, RangeRequest, RequestId, Waiter};
 use crate::mutant::Mutant;
+use crate::names::{Contender, TransactionId};
 use crate::range::Target;
 
 /// The most requests of a cycle that is found. Its message then has some 50 KiB.
@@ -57,7 +59,7 @@ impl Leader {
         (me, mode): (Contender, Lock),
         target: &Target,
         parked: &mut Parked,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> bool {
         let mut others =
             Vec::from_iter(self.locks.conflicts(target, mode).filter(|it| *it != me.id));
@@ -98,7 +100,7 @@ impl Leader {
         (me, mode): (Contender, Lock),
         targets: impl Iterator<Item = &'a Target>,
         parked: &Parked,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Availability {
         let is_early = cx.local.now - parked.since < cx.local.settings.retry;
         let mut availability = Availability::Free;
@@ -119,7 +121,7 @@ impl Leader {
         &mut self,
         from: NodeId,
         id: RequestId,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         let waits = |it: &Parked| it.is_named(from, id) && it.blockage.is_some();
         if let Some(place) = self.parked.iter().position(waits) {
@@ -137,7 +139,7 @@ impl Leader {
         path: Vec<Waiter>,
         from: NodeId,
         id: RequestId,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
         if let Some(first) = path.first().map(|it| (it.gateway, it.request))
             && let Some(parked) = self.parked.iter_mut().find(|it| it.is_named(from, id))
@@ -162,7 +164,7 @@ impl Leader {
         (me, mode): (Contender, Lock),
         target: &Target,
         parked: &mut Parked,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> bool {
         // A step of a sequence has the age of the transaction that waits for it.
         let is_own = |id: &TransactionId| {
@@ -192,7 +194,7 @@ impl Leader {
 
 impl Parked {
     /// Begins a search for a deadlock if one is due. It is called once in each tick.
-    pub(super) fn begin_search(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn begin_search(&mut self, cx: &mut Context<'_, impl Parent>) {
         let settings = &cx.local.settings;
         let overdue = (cx.local.now - self.since).checked_sub(settings.wound_delay);
         self.searches.clear();
@@ -204,7 +206,7 @@ impl Parked {
     }
 
     /// Adds this request to a path, and sends that to the gateways of the holders.
-    fn pass_search(&self, mut path: Vec<Waiter>, cx: &mut Context<'_>) {
+    fn pass_search(&self, mut path: Vec<Waiter>, cx: &mut Context<'_, impl Parent>) {
         let Some((request, blockage)) = self.id.zip(self.blockage.as_ref()) else { return };
         let is_commit = matches!(self.request, RangeRequest::Piece(_));
         path.push(Waiter { gateway: self.from, request, owner: self.contender(), is_commit });

@@ -13,8 +13,10 @@ use alloc::vec::Vec;
 use model::{NodeId, Out};
 use spanner_keys::Timestamp;
 
-use super::{Node, Record};
-use crate::message::{CommitId, Message, RangeId, RangeRequest};
+use super::Node;
+use crate::interface::Record;
+use crate::message::{Message, RangeRequest};
+use crate::names::{CommitId, RangeId};
 use crate::range::{Head, Trace};
 use crate::settings::Ticks;
 

@@ -6,9 +6,11 @@ use alloc::collections::BTreeSet;
 use model::{NodeId, Out};
 use spanner_keys::Timestamp;
 
-use super::{Node, Record};
+use super::Node;
+use crate::interface::Record;
 use crate::leader::Leader;
-use crate::message::{RangeId, Status};
+use crate::message::Status;
+use crate::names::RangeId;
 
 /// The slices of staged writes that a node reads or logs at a time. They have 1 MiB.
 const MAX_SLICES: usize = 4;

@@ -8,10 +8,11 @@ use model::{NodeId, Out, Process};
 use replica::{MemberChange, MemberError, Operation, ReplicatedCommand, ReplicatedReply};
 use served::{Input, Output, Served};
 
-use super::{Member, MemberOperation, Node, Record, Reply, Stage, Timer};
+use super::{Node, Stage};
+use crate::interface::{MemberOperation, Record, Reply, Timer};
 use crate::message::Message;
 use crate::range::Range;
-use crate::registry::{FIRST_RANGE, NUMBERS_AT_ONCE, RegistryCommand};
+use crate::registry::{FIRST_RANGE, Member, NUMBERS_AT_ONCE, RegistryCommand};
 use crate::settings::Ticks;
 
 /// The calls to the cluster's log that have no reply.

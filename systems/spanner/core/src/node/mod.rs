@@ -2,7 +2,6 @@
 
 mod closing;
 mod files;
-mod interface;
 mod large_commits;
 mod members;
 mod nearby;
@@ -18,33 +17,26 @@ use alloc::vec::Vec;
 
 use groups::Groups;
 use model::{NodeId, Out};
-use protocols_order::raft::Raft;
-use replica::{Membership, Replicated, ReplicatedCommand};
 use spanner_keys::Filters;
 use truetime::TrueTime;
 
 use crate::gateway::{self, Gateway};
 use crate::leader::Leader;
+use crate::local::{Counts, Local};
 use crate::locality::Localities;
-use crate::message::{Message, RangeId, Status};
+use crate::message::{Message, Status};
 use crate::mutant::Mutant;
+use crate::names::RangeId;
 use crate::range::{Range, Scanner};
-use crate::registry::{Registry, RegistryCommand};
+use crate::registry::{Member, Registry};
 use crate::routes::Routes;
 use crate::settings::{Settings, Ticks};
 use crate::work::Engine;
 use closing::Closing;
 use files::Store;
-pub use interface::{Advice, Call, FORMAT, MemberOperation, Overview, Record, Reply, Timer, Wait};
 use large_commits::LargeCommits;
 use members::Chores;
 use nearby::Nearby;
-
-/// A command in the cluster's own log.
-pub type Ordered = replica::Command<ReplicatedCommand<RegistryCommand>>;
-
-/// The replica of the cluster's own log below a node.
-pub type Member = Membership<Raft<Ordered>, Replicated<Registry>>;
 
 /// A node of Spanner.
 ///
@@ -72,53 +64,6 @@ pub struct Node {
     statuses: BTreeMap<NodeId, Status>,
     /// Unused numbers of ranges.
     numbers: core::ops::Range<u64>,
-}
-
-/// What all roles of a node read.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Local {
-    pub me: NodeId,
-    /// The number of this start.
-    pub boot: u32,
-    pub now: Ticks,
-    pub settings: Settings,
-    pub mutant: Option<Mutant>,
-    pub scanner: Scanner,
-    pub routes: Routes,
-    pub localities: Localities,
-    /// Whether all members know the staging of large commits.
-    pub may_stage: bool,
-}
-
-/// What a node has done since its start.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Counts {
-    /// The transactions of its clients that have committed.
-    pub commits: u64,
-    /// Those that have aborted.
-    pub aborts: u64,
-    /// The time for which their commits have waited for the clock, after the log had them.
-    pub commit_wait_micros: u64,
-    /// The reads that its own replicas have served without a leader.
-    pub local_reads: u64,
-    /// The transactions that have lost their locks to older ones in the ranges that it leads.
-    pub wounds: u64,
-    /// The splits of those ranges.
-    pub splits: u64,
-    /// Their merges.
-    pub merges: u64,
-    /// The replicas that it has begun to add to them.
-    pub moves: u64,
-    /// ε at the last tick, unless the node had no time.
-    pub epsilon_micros: Option<u64>,
-    /// The bytes of the files that it has written.
-    pub flushed_bytes: u64,
-    /// The blocks that it has read from files for requests.
-    pub fetched_blocks: u64,
-    /// The bytes of versions that its scrub has read from files.
-    pub scrubbed_bytes: u64,
-    /// How often writes have had to wait for flushes.
-    pub stalls: u64,
 }
 
 /// How far a node has come between its start and its end.
@@ -230,7 +175,7 @@ impl Node {
     fn with_gateway(
         &mut self,
         out: &mut Out<Node>,
-        run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_>),
+        run: impl FnOnce(&mut Gateway, &mut gateway::Context<'_, Node>),
     ) {
         let Node { local, groups, engine, time, counts, statuses, .. } = self;
         // The size of a dead node never falls.

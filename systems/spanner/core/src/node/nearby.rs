@@ -16,8 +16,9 @@ use model::{NodeId, Out};
 use spanner_keys::Timestamp;
 
 use super::Node;
-use crate::message::{Answer, Message, RangeId, Reads, RequestId};
+use crate::message::{Answer, Message, Reads, RequestId};
 use crate::mutant::Mutant;
+use crate::names::RangeId;
 use crate::range::Budget;
 use crate::settings::Ticks;
 use crate::work;

@@ -19,9 +19,10 @@ use alloc::vec::Vec;
 use groups::{Group, seat};
 use model::{NodeId, Out};
 
-use super::{Advice, Node};
+use super::Node;
 use crate::locality::Crowding;
-use crate::message::{RangeId, Status};
+use crate::message::{Advice, Status};
+use crate::names::RangeId;
 use crate::range::Range;
 
 /// The ranges of one leader that move for the balance at a time.

@@ -10,13 +10,17 @@ use served::{Exit, Input, Output};
 use spanner_keys::{Request, Response};
 use truetime::{Status, TrueTime};
 
-use super::{Call, FORMAT, Member, Node, Record, Reply, Stage, Timer};
-use crate::gateway::Operation;
+use super::{Node, Stage};
+use crate::interface::{Call, FORMAT, Parent, Record, Reply, Timer};
 use crate::message::{Message, RangeRequest};
+use crate::operation::Operation;
 use crate::range::TreeId;
+use crate::registry::Member;
 
 /// The most keys of [`Response::RangeStarts`]: the ranges of 4 GiB, at 8 MiB each.
 const MAX_RANGE_STARTS: usize = 512;
+
+impl Parent for Node {}
 
 impl Process for Node {
     type Request = Input<Call>;

@@ -10,7 +10,8 @@ use spanner_keys::Timestamp;
 
 use super::{Node, Stage};
 use crate::leader::{Context, Leader};
-use crate::message::{Message, RangeId, Status};
+use crate::message::{Message, Status};
+use crate::names::RangeId;
 use crate::range::RangeCommand;
 use crate::routes::Route;
 
@@ -23,7 +24,7 @@ impl Node {
         &mut self,
         id: RangeId,
         out: &mut Out<Node>,
-        run: impl FnOnce(&mut Leader, &mut Context<'_>),
+        run: impl FnOnce(&mut Leader, &mut Context<'_, Node>),
     ) {
         let Some((leader, group)) = self.leaders.get_mut(&id).zip(self.groups.get(id)) else {
             return;
@@ -230,7 +231,7 @@ impl Node {
 
 /// Returns the time before which no client needs the versions of a range. A node without the time
 /// takes it from the range's last timestamp, which is at most a lease ahead.
-fn horizon(time: Option<Timestamp>, hold: Option<Timestamp>, cx: &Context<'_>) -> Timestamp {
+fn horizon(time: Option<Timestamp>, hold: Option<Timestamp>, cx: &Context<'_, Node>) -> Timestamp {
     let settings = &cx.local.settings;
     let (time, age) = match time {
         Some(time) => (time, settings.retention),

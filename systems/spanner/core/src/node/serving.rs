@@ -3,7 +3,8 @@
 use model::{Moment, Never, NodeId};
 use served::{Progress, Report, Served};
 
-use super::{Call, Node, Overview, Record, Reply, Stage};
+use super::{Node, Stage};
+use crate::interface::{Call, Overview, Record, Reply};
 
 /// The waits for locks in an overview.
 const MAX_WAITS: usize = 1000;

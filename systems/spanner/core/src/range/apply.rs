@@ -10,8 +10,8 @@ use spanner_keys::{Span, Timestamp};
 
 use super::versions;
 use super::{Mark, Preparation, Prepared, Range, RangeCommand, RangePart, Writes};
-use crate::message::{CommitId, RangeId, TransactionId};
 use crate::mutant::Mutant;
+use crate::names::{CommitId, RangeId, TransactionId};
 use crate::spans::Keys;
 
 impl Machine for Range {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{Holding, RangePart, Settled, Target, weight_of_locks};
-use crate::message::{CommitId, Contender, RangeId, TransactionId, Verdict};
+use crate::names::{CommitId, Contender, RangeId, TransactionId, Verdict};
 use crate::spans::{ITEM_BYTES, Key, Keys, between, widen};
 
 /// Writes in the order of their keys, each key once. They take effect after the clears.

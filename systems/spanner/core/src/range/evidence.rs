@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{RangeCommand, Target, Writes};
-use crate::message::CommitId;
+use crate::names::CommitId;
 use crate::spans::{Keys, widen};
 
 /// An entry of a commit without its values. A checkpoint keeps those of the last moments.

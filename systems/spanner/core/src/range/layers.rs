@@ -14,7 +14,7 @@ use spanner_keys::Span;
 
 use super::versions::{bounds_of, revision_of};
 use super::{Head, Mark, Range};
-use crate::message::CommitId;
+use crate::names::CommitId;
 use crate::spans::Keys;
 
 /// One of the trees of a replica. The variants are in the order of its parts.

@@ -14,7 +14,7 @@ use spanner_keys::Timestamp;
 
 use super::versions::{self, LATEST, Portion, Version, bounds_of, keep_all, position, revision_of};
 use super::{Change, Range, Writes};
-use crate::message::CommitId;
+use crate::names::CommitId;
 use crate::settings::Settings;
 
 /// Returns a tree's versions of about some bytes from a position on, or says why it cannot.

@@ -36,7 +36,7 @@ pub use staging::{Slice, Staged};
 pub use versions::Version;
 pub use versions::{Portion, keep_all};
 
-use crate::message::{CommitId, Contender, RangeId, Token};
+use crate::names::{CommitId, Contender, RangeId, Token};
 use crate::spans::{ITEM_BYTES, Keys};
 
 /// One replica's state of a range. The default is the first range, with all keys.

@@ -14,7 +14,7 @@ use model::NodeId;
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Span, Timestamp};
 
-use crate::message::CommitId;
+use crate::names::CommitId;
 
 /// The settled commits of a gateway: all before `below`, except a few that take long.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]

@@ -16,7 +16,7 @@ use spanner_keys::Timestamp;
 
 use super::versions::{self, LATEST, Portion, Version, position};
 use super::{Head, Prepared, Range, TreeId, weight_of_locks};
-use crate::message::CommitId;
+use crate::names::CommitId;
 use crate::spans::{ITEM_BYTES, Shown};
 
 /// A part of a range.

@@ -8,7 +8,7 @@ use spanner_keys::{Span, Timestamp};
 
 use super::versions::bounds_of;
 use super::{Head, Mark, Prepared, Range, RangePart, Writes};
-use crate::message::RangeId;
+use crate::names::RangeId;
 use crate::spans::{Keys, clip};
 
 impl Range {

@@ -22,7 +22,7 @@ use spanner_keys::{Span, Timestamp};
 use super::evidence::{Decision, Evidence, Trace};
 use super::versions::{self, Version, bounds_of};
 use super::{Mark, Range, RangeCommand, Rewriter};
-use crate::message::RangeId;
+use crate::names::RangeId;
 use crate::spans::{Key, Keys};
 
 const END_OF_TIME: Timestamp = Timestamp(u64::MAX);

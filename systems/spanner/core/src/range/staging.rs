@@ -23,7 +23,7 @@ use spanner_keys::{Span, Timestamp};
 
 use super::versions::{self, Entry, Version, bounds_of, position};
 use super::{Change, Range, Writes};
-use crate::message::CommitId;
+use crate::names::CommitId;
 
 /// The time of all staged versions. It is after the horizon 0, with which their flushes keep all.
 const STAGED_AT: Timestamp = Timestamp(1);

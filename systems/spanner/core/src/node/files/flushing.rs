@@ -20,9 +20,10 @@ use lsm::engine::{Candidate, Input, Plan};
 use lsm::tree::{Bounds, FileId, Flushed, Retention, Tree};
 use model::Out;
 
-use crate::message::RangeId;
+use crate::interface::Record;
 use crate::mutant::Mutant;
-use crate::node::{Node, Record};
+use crate::names::RangeId;
+use crate::node::Node;
 use crate::range::{Range, TreeId, file_of, keep_all};
 use crate::work::TreeName;
 

@@ -8,8 +8,9 @@ use lsm::engine::Checked;
 use lsm::tree::FileId;
 use model::Out;
 
-use crate::message::{Message, RangeId};
+use crate::message::Message;
 use crate::mutant::Mutant;
+use crate::names::RangeId;
 use crate::node::Node;
 use crate::range::Range;
 use crate::work::{FileRead, TreeName};

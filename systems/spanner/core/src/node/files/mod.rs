@@ -40,7 +40,8 @@ use model::Out;
 use served::Output;
 
 use super::Node;
-use crate::message::{Message, RangeId, RangeRequest};
+use crate::message::{Message, RangeRequest};
+use crate::names::RangeId;
 use crate::work::{Directory, FileRead, Job, ReadResult, Work};
 use repair::FailedFetches;
 

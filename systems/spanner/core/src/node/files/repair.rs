@@ -17,7 +17,7 @@ use lsm::tree::{BlockId, FileId};
 use model::Out;
 use served::Output;
 
-use crate::message::RangeId;
+use crate::names::RangeId;
 use crate::node::Node;
 use crate::settings::Ticks;
 

@@ -20,11 +20,11 @@ use crate::spans::{Key, Keys, clip, widen};
 pub struct Operation {
     /// The request, without its writes.
     pub(crate) request: Request,
-    pub(super) writes: Writes,
+    pub(crate) writes: Writes,
     /// The bytes of the keys and values that it sets.
-    pub(super) bytes: u64,
+    pub(crate) bytes: u64,
     /// Why it fails, whatever the state is.
-    pub(super) refusal: Option<Refusal>,
+    pub(crate) refusal: Option<Refusal>,
 }
 
 /// Writes and claims that are not cut into pieces yet.

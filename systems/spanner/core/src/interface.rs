@@ -10,15 +10,16 @@ use lsm::tree::{Bounds, FileId, Flushed};
 use model::{Moment, NodeId, Process};
 use replica::{ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
+use served::Output;
 use spanner_keys::{Refusal, Request, Response};
 use truetime::MachineTime;
 
-use super::Member;
-use crate::gateway::Operation;
 use crate::locality::Locality;
-use crate::message::{CommitId, RangeId, TransactionId};
+use crate::message::{Advice, Message};
+use crate::names::{CommitId, RangeId, TransactionId};
+use crate::operation::Operation;
 use crate::range::{RangeCommand, RangePart, Trace, TreeId};
-use crate::registry::RegistryCommand;
+use crate::registry::{Member, RegistryCommand};
 use crate::routes::Route;
 use crate::spans::Key;
 
@@ -29,6 +30,9 @@ pub const FORMAT: u32 = 5;
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =
     replica::Operation<ReplicatedCommand<RegistryCommand>, ReplicatedQuery<u64>>;
+
+/// The process whose effects a leader or a gateway emits. They know no more of their node.
+pub trait Parent: Process<Message = Message, Timer = Timer, Indication = Output<Reply>> {}
 
 /// What the program asks of its node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -51,17 +55,6 @@ pub enum Call {
     /// Says whether a full disk refuses new rows, and returns [`Reply::Accepted`]. The node then
     /// merges its files for any garbage.
     LacksRoom(bool),
-}
-
-/// A change of a range that would otherwise follow from its size, its load or the balance.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub enum Advice {
-    /// Merge into the range before it.
-    Merge,
-    /// Move a replica to this member.
-    MoveTo(NodeId),
-    /// Hand the leadership to this replica.
-    LeadAt(NodeId),
 }
 
 /// The reply to a call.
@@ -191,16 +184,6 @@ impl Display for Call {
             Call::Overview => f.write_str("overview"),
             Call::LacksRoom(lacks_room) => write!(f, "lacks room: {lacks_room}"),
             Call::Advise(key, advice) => write!(f, "advise {} to {advice}", Key(key)),
-        }
-    }
-}
-
-impl Display for Advice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Advice::Merge => f.write_str("merge"),
-            Advice::MoveTo(node) => write!(f, "move to {node}"),
-            Advice::LeadAt(node) => write!(f, "lead at {node}"),
         }
     }
 }
