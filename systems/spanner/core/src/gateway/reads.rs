@@ -11,11 +11,14 @@ use model::NodeId;
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
-use crate::message::{Answer, Attempt, Contender, Message, RangeRequest, Reads};
+use crate::interface::Parent;
+use crate::message::{Answer, Attempt, Message, RangeRequest, Reads};
 use crate::mutant::Mutant;
+use crate::names::Contender;
 use crate::range::Budget;
 use crate::routes::{Route, Routes};
 use crate::spans::{ITEM_BYTES, Keys};
+use crate::work;
 
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -45,7 +48,7 @@ impl Reading {
         view: View,
         known: Timestamp,
         now: Timestamp,
-        cx: &Context<'_>,
+        cx: &Context<'_, impl Parent>,
     ) -> Result<Option<Reading>, Refusal> {
         let lease = cx.local.settings.lease.as_micros() as u64;
         let at = match view.time() {
@@ -97,7 +100,7 @@ impl Reading {
     }
 
     /// Returns the follower that should get the reads of a range whose leader is in another region.
-    fn nearby_replica(&self, route: &Route, cx: &Context<'_>) -> Option<NodeId> {
+    fn nearby_replica(&self, route: &Route, cx: &Context<'_, impl Parent>) -> Option<NodeId> {
         let (me, localities) = (cx.local.me, &cx.local.localities);
         let is_stale = self.is_past && self.locker.is_none() && self.attempt.is_none();
         if !is_stale || self.needs_leaders || localities.share_region(me, route.leader)? {
@@ -114,7 +117,7 @@ impl Reading {
         &mut self,
         route: &Route,
         budget: &mut Budget,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Result<(), Ending>> {
         let place = *self.todo.front().filter(|_| self.is_past && !budget.is_spent())?;
         let range = cx.groups.get(route.range)?.machine();
@@ -124,10 +127,10 @@ impl Reading {
         }
         // The leader serves a read that lacks a block, which this replica then has for the next.
         let no_pins = Pins::new();
-        let mut reader = Reader::new(&cx.blocks.cache, &no_pins);
+        let mut reader = Reader::new(cx.engine.cache(), &no_pins);
         let seen = range.read(&self.reads[place], (self.at, cx.local.scanner), budget, &mut reader);
         let fetches = reader.into_fetches();
-        cx.blocks.fetch(fetches, None);
+        work::fetch(cx.engine, fetches, None);
         let seen = seen.ok()??;
         let refusal = range.refusal(&seen.passed, self.known, self.at);
         if let Some((refusal, newest)) = refusal.or(range.feed_refusal(&self.reads[place])) {
@@ -146,7 +149,7 @@ impl Gateway {
         &mut self,
         reading: &mut Reading,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
         while requests.flights.len() < local.settings.batches.reads
@@ -262,7 +265,7 @@ impl Gateway {
         &mut self,
         reading: &Reading,
         requests: &mut Requests,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> bool {
         let Reading { locker, now, known, .. } = *reading;
         let Some((owner, _)) = locker else { return true };

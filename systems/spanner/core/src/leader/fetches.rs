@@ -12,6 +12,8 @@ use lsm::tree::{BlockId, Fetch, Pins};
 use spanner_keys::{Refusal, Timestamp};
 
 use super::{Context, Leader};
+use crate::interface::Parent;
+use crate::work;
 
 /// The blocks that a request needs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -43,14 +45,14 @@ impl Leader {
         &self,
         fetches: Vec<Fetch>,
         needs: &mut Needs,
-        cx: &mut Context<'_>,
+        cx: &mut Context<'_, impl Parent>,
     ) -> Option<(Refusal, Timestamp)> {
         if let Some(why) = needs.failure.take() {
             let text = format!("The data of {} is damaged on {}: {why}.", self.id, cx.local.me);
             return Some((Refusal::Unavailable(text), Timestamp(0)));
         }
         needs.awaited = fetches.iter().map(Fetch::first).collect();
-        cx.blocks.fetch(fetches, Some(self.id));
+        work::fetch(cx.engine, fetches, Some(self.id));
         None
     }
 

@@ -10,7 +10,8 @@ use spanner_keys::Timestamp;
 
 use super::{Node, Stage};
 use crate::leader::{Context, Leader};
-use crate::message::{Message, RangeId, Status};
+use crate::message::{Message, Status};
+use crate::names::RangeId;
 use crate::range::RangeCommand;
 use crate::routes::Route;
 
@@ -23,9 +24,8 @@ impl Node {
         &mut self,
         id: RangeId,
         out: &mut Out<Node>,
-        run: impl FnOnce(&mut Leader, &mut Context<'_>),
+        run: impl FnOnce(&mut Leader, &mut Context<'_, Node>),
     ) {
-        let is_congested = self.is_congested();
         let Some((leader, group)) = self.leaders.get_mut(&id).zip(self.groups.get(id)) else {
             return;
         };
@@ -34,8 +34,7 @@ impl Node {
             range,
             local,
             groups: &self.groups,
-            blocks: &mut self.blocks,
-            is_congested,
+            engine: &mut self.engine,
             counts: &mut self.counts,
             numbers: &mut self.numbers,
             out,
@@ -114,6 +113,7 @@ impl Node {
     /// Visits the busy ranges, and a few others.
     pub(super) fn tick_ranges(&mut self, out: &mut Out<Node>) {
         let (now, retry) = (self.local.now, self.local.settings.retry.max(1));
+        self.engine.tick();
         self.publish_status(out);
         if now >= self.upkeep.locate_at && mem::take(&mut self.gateway.needs_routes) {
             self.upkeep.locate_at = now + LOCATE_TICKS;
@@ -200,7 +200,7 @@ impl Node {
             mebibytes: (self.groups.size() >> 20) | Status::FEATURES,
             hold: self.gateway.hold(),
             // A node whose disk fails gives its leaderships away too, and gets none.
-            is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.is_stuck(),
+            is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.engine.is_stuck(),
         };
         let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
         let is_due = self.local.now.is_multiple_of(self.local.settings.retry.max(1));
@@ -231,7 +231,7 @@ impl Node {
 
 /// Returns the time before which no client needs the versions of a range. A node without the time
 /// takes it from the range's last timestamp, which is at most a lease ahead.
-fn horizon(time: Option<Timestamp>, hold: Option<Timestamp>, cx: &Context<'_>) -> Timestamp {
+fn horizon(time: Option<Timestamp>, hold: Option<Timestamp>, cx: &Context<'_, Node>) -> Timestamp {
     let settings = &cx.local.settings;
     let (time, age) = match time {
         Some(time) => (time, settings.retention),
