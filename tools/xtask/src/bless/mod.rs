@@ -59,6 +59,7 @@ const STORY_TESTS: &[(&str, &str)] = &[
     ("protocols-consensus", "flp::the_run_is_saved_as_a_story"),
     ("lab", "stories::every_story_has_its_written_effects"),
     ("truetime", "stories::every_story_has_its_written_effects"),
+    ("spanner-sql", "plans::scripts::statements_have_the_plans_and_reads_of_their_scripts"),
 ];
 
 /// The arguments of `cargo xtask bless`.

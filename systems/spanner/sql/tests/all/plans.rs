@@ -1,5 +1,7 @@
 //! The work of plans, in the calls that they make and the rows that those return.
 
+mod scripts;
+
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
