@@ -4,7 +4,7 @@ use spanner_syntax::ast;
 use spanner_values::{AggregateKind, Error, Expr, Result, Type, Volatility, fail};
 
 use super::Binder;
-use crate::plan::SortKey;
+use crate::logical::SortKey;
 
 impl Binder<'_> {
     /// Returns the order of an aggregate's rows, and appends its keys to the aggregate's inputs.

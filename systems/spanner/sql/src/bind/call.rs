@@ -9,8 +9,8 @@ use super::declared::declared_result;
 use super::expression::record;
 use super::type_calls::called_type;
 use super::types::choose;
-use super::{Binder, Field, Typed};
-use crate::plan::{Aggregate, Plan, Source, Tree};
+use super::{Binder, Captured};
+use crate::logical::{Aggregate, Field, FromItem, Query, Typed};
 
 /// Until a query is complete, its calls that return rows have column numbers from here.
 pub const FIRST_SET: usize = usize::MAX / 2;
@@ -84,7 +84,7 @@ impl Binder<'_> {
             _ => self.exprs(&call.arguments)?,
         };
         self.note_built_in_call(call, &arguments);
-        self.reads_catalog |= crate::system::reads_catalog(name);
+        self.footprint.reads_catalog |= crate::system::reads_catalog(name);
         if let ([only], None, Some(ty)) = (&arguments[..], &call.name.schema, Type::from_name(name))
             && (only.ty == Type::Unknown || overloads(name).is_empty())
         {
@@ -167,7 +167,7 @@ impl Binder<'_> {
         call: &ast::Call,
         is_numbered: bool,
         alias: &ast::Alias,
-    ) -> Result<Tree> {
+    ) -> Result<FromItem> {
         let bind = |binder: &mut Self| {
             let field = |argument| {
                 let (array, collation) = binder.apart(|it| it.operand(argument))?;
@@ -175,14 +175,13 @@ impl Binder<'_> {
             };
             call.arguments.iter().map(field).collect::<Result<Vec<_>>>()
         };
-        let (mut fields, captures, _) = self.capturing(|it| it.within(bind))?;
+        let Captured { bound: mut fields, captures, .. } = self.capturing(|it| it.within(bind))?;
         let calls = fields.iter().map(|it| it.value.expr.clone()).collect();
         if is_numbered {
             fields.push(Field::new("ordinality", Typed::constant(0, Type::Int8)));
         }
-        let input = Plan::Values(vec![Vec::new()]).into();
-        let plan = Plan::Expand { input, calls, is_numbered };
-        self.leaf(alias, fields, Source::Plan(plan.into()), captures)
+        let query = Query::Functions { calls, is_numbered };
+        self.leaf(alias, fields, query, captures)
     }
 
     /// Calls the best overload of a function or an operator.

@@ -1,81 +1,26 @@
 //! INSERT, UPDATE and DELETE, and the parts that MERGE shares with them.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
 use spanner_syntax::ast::{self, Alias, ChangeKind, Expr as Syntax, LockStrength, MergeAction};
 use spanner_values::{Error, Expr, Result, error, fail};
 
+use super::Binder;
 use super::destination::Destination;
-use super::rules::{IndexRule, Rules, without_user_types};
-use super::{Binder, Family, Field};
+use super::rules::without_user_types;
 use crate::catalog::{Table, privilege};
-use crate::plan::{Plan, RowLock, Tree, is_implied};
-
-pub struct Change {
-    pub rules: Arc<Rules>,
-    pub family: Option<Arc<Family>>,
-    /// For INSERT it returns the given values. Otherwise each row begins with a row of the table
-    /// and its key.
-    pub source: Arc<Plan>,
-    pub action: Action,
-    pub returning: Vec<Expr>,
-    /// The views whose conditions each new row must pass, with those.
-    pub view_checks: Vec<(String, Vec<Expr>)>,
-    /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
-    pub has_late_currval: bool,
-    /// The changes in its WITH.
-    pub with: Vec<super::CommonChange>,
-}
-
-pub enum Action {
-    /// The expressions make a row of the table from a row of the source.
-    Insert(Vec<Expr>, Option<Conflict>),
-    Update(Vec<(usize, Expr)>),
-    Delete,
-    Merge(Merge),
-}
-
-/// MERGE. A row of its source that matches none of the table has NULL in place of that and its key.
-pub struct Merge {
-    /// The condition of ON.
-    pub terms: Vec<Expr>,
-    pub clauses: Vec<MergeClause>,
-}
-
-pub struct MergeClause {
-    pub is_matched: bool,
-    pub terms: Vec<Expr>,
-    /// It is `None` for DO NOTHING.
-    pub action: Option<Action>,
-}
-
-/// ON CONFLICT. Its expressions read the existing row, its key, and the excluded row.
-pub struct Conflict {
-    pub arbiters: Arbiters,
-    pub assignments: Vec<(usize, Expr)>,
-    pub filter: Option<Expr>,
-}
-
-/// The indexes of ON CONFLICT. Without any, all unique indexes of a row's own table count.
-#[derive(Default)]
-pub struct Arbiters {
-    /// The OIDs of those that count in every execution.
-    pub certain: Vec<u32>,
-    /// The predicates of further ones by their OIDs. Each counts if `terms` imply it.
-    pub possible: BTreeMap<u32, Expr>,
-    /// The WHERE of the target, which may have parameters.
-    pub terms: Vec<Expr>,
-}
+use crate::logical::predicates::conjuncts;
+use crate::logical::{
+    Action, Arbiters, Change, Conflict, Field, IndexRule, Query, RowLock, Rules, is_implied,
+    no_arbiter,
+};
 
 impl Binder<'_> {
-    pub fn change(&mut self, change: &ast::Change) -> Result<(Change, Vec<Field>)> {
+    pub fn change(&mut self, change: &ast::Change) -> Result<(Change<Query>, Vec<Field>)> {
         let to = self.destination(&change.table, &needed_privileges(&change.kind))?;
         self.note_changed_name(&change.table);
         let name = change.alias.clone().unwrap_or(to.name().into());
         let alias = Alias { name, columns: Vec::new() };
         let rules = self.rules(&to.table)?;
-        self.takes_locks = true;
+        self.footprint.takes_locks = true;
         self.with(&change.with)?;
         let mut has_late_currval = false;
         let (source, action, fields) = match &change.kind {
@@ -101,12 +46,12 @@ impl Binder<'_> {
                     _ => LockStrength::Update,
                 });
                 self.within(|binder| {
-                    let mut trees = vec![binder.read_destination(&to, &alias, Some(lock))?];
-                    trees.extend(binder.tables(from)?);
+                    let mut items = vec![binder.read_destination(&to, &alias, Some(lock))?];
+                    items.extend(binder.tables(from)?);
                     let terms =
                         [to.terms.clone(), binder.filter(filter.as_ref(), "WHERE")?].concat();
                     let (action, fields) = binder.update_or_delete((&to, &rules), change)?;
-                    Ok((binder.plan_rows(Tree::Inner(trees, terms))?, action, fields))
+                    Ok((binder.wide_rows(items, terms), action, fields))
                 })?
             }
             ChangeKind::Merge(merge) => {
@@ -124,7 +69,7 @@ impl Binder<'_> {
         let bound = Change {
             rules: rules.into(),
             family,
-            source: source.into(),
+            source,
             view_checks: if let Action::Delete = action { Vec::new() } else { to.checks() },
             action,
             returning: fields.iter().map(|it| it.value.expr.clone()).collect(),
@@ -235,7 +180,7 @@ impl Binder<'_> {
         &mut self,
         (to, rules): (&Destination, &Rules),
         insert: &ast::Insert,
-    ) -> Result<(Plan, Vec<Expr>)> {
+    ) -> Result<(Query, Vec<Expr>)> {
         let (table, query) = (&rules.table, &insert.source);
         let is_plain = query.with.is_empty()
             && query.order.is_empty()
@@ -258,18 +203,18 @@ impl Binder<'_> {
                     for (column, value) in columns.iter().zip(only.drain(..)) {
                         exprs[*column] = value;
                     }
-                    return Ok((Plan::Values(rows), exprs));
+                    return Ok((Query::Values(rows), exprs));
                 }
-                (Plan::Values(rows), columns)
+                (Query::Values(rows), columns)
             }
             _ => {
                 let bound = self.query(query)?;
                 let columns = to.inserted_columns(&insert.columns, bound.fields.len())?;
-                let plan = self.adapted(bound, &mut |binder, index, typed| {
+                let rows = self.adapted(bound, &mut |binder, index, typed| {
                     check_identity(table, columns[index], insert.overrides_identity)?;
                     binder.assign(typed, &table.columns[columns[index]])
                 })?;
-                (plan, columns)
+                (rows, columns)
             }
         };
         Ok((source, rules.row_from(&columns)))
@@ -309,7 +254,7 @@ impl Binder<'_> {
         let mut keys = keys.collect::<Result<Vec<_>>>()?;
         let mut terms = self.filter(conflict.predicate.as_ref(), "WHERE")?;
         keys.iter_mut().chain(&mut terms).for_each(without_user_types);
-        let known = Vec::from_iter(terms.iter().flat_map(crate::plan::conjuncts));
+        let known = Vec::from_iter(terms.iter().flat_map(conjuncts));
         let has_parameter =
             terms.iter().any(|term| term.contains(&mut |it| matches!(it, Expr::Parameter(_))));
         self.needs_literals |= has_parameter;
@@ -343,24 +288,6 @@ impl Binder<'_> {
                 table.name
             ),
             None => Err(no_arbiter()),
-        }
-    }
-}
-
-pub fn no_arbiter() -> Error {
-    error!(
-        COLUMN_REFERENCE,
-        "there is no unique or exclusion constraint matching the ON CONFLICT specification"
-    )
-}
-
-impl Action {
-    pub fn name(&self) -> &'static str {
-        match self {
-            Action::Insert(..) => "Insert",
-            Action::Update(_) => "Update",
-            Action::Delete => "Delete",
-            Action::Merge(_) => "Merge",
         }
     }
 }

@@ -5,8 +5,9 @@
 
 use spanner_values::{Comparison, Error, Expr, Result, Type};
 
-use super::{Binder, Field, Typed};
+use super::Binder;
 use crate::catalog::{Column, Relation, View};
+use crate::logical::{Field, Typed};
 
 /// The functions that use the order or the case rules of their arguments, besides `regexp_*`.
 const SENSITIVE_FUNCTIONS: &str = "lower upper initcap min max least greatest width_bucket \
@@ -65,8 +66,8 @@ impl Binder<'_> {
         let is_collated =
             |origin: &(u32, i16)| self.origin_column(*origin).is_some_and(Column::has_language);
         // The columns that a view reads are not among those of the statement.
-        let has_view = self.relations.iter().any(|it| matches!(it, Relation::View(_)));
-        let mut columns = self.relations.iter().flat_map(Relation::columns);
+        let has_view = self.footprint.relations.iter().any(|it| matches!(it, Relation::View(_)));
+        let mut columns = self.footprint.relations.iter().flat_map(Relation::columns);
         self.read_columns.iter().any(is_collated) || has_view && columns.any(Column::has_language)
     }
 
@@ -75,8 +76,8 @@ impl Binder<'_> {
         expr.contains(&mut |part| match part {
             Expr::Column(column) => self.may_column_have_collation(*column, depth),
             Expr::Outer(slot) => !(0..depth).any(|outer| {
-                let capture = self.levels[outer].captures.iter().find(|it| it.0 == *slot);
-                capture.is_some_and(|it| !self.may_have_collation(&it.1, outer))
+                let capture = self.levels[outer].captures.iter().find(|it| it.slot == *slot);
+                capture.is_some_and(|it| !self.may_have_collation(&it.value, outer))
             }),
             Expr::Subquery(..) => true,
             _ => false,

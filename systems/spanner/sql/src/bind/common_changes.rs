@@ -1,27 +1,17 @@
 //! INSERT, UPDATE and DELETE inside WITH.
 
-use std::sync::Arc;
-
 use spanner_syntax::ast;
 use spanner_values::{Result, fail};
 
 use super::from::rename;
-use super::{Binder, Change, CommonTable};
-use crate::plan::Plan;
-
-/// A change in WITH. Its readers find the rows of RETURNING in a slot.
-pub struct CommonChange {
-    pub slot: usize,
-    pub change: Arc<Change>,
-    /// Whether another part of the statement reads it.
-    pub is_read: bool,
-}
+use super::{Binder, CommonTable};
+use crate::logical::{CommonChange, Query};
 
 #[derive(Default)]
 pub struct CommonChanges {
     /// Whether the next WITH belongs to the statement itself, which can run changes.
     pub are_allowed: bool,
-    pub all: Vec<CommonChange>,
+    pub all: Vec<CommonChange<Query>>,
 }
 
 impl Binder<'_> {
@@ -33,14 +23,13 @@ impl Binder<'_> {
         if let ast::ChangeKind::Merge(_) = change.kind {
             fail!(UNSUPPORTED, "MERGE not supported in WITH query");
         }
-        let ((change, mut fields), _, _) =
-            self.capturing(|it| it.within(|it| it.change(change)))?;
+        let (change, mut fields) = self.capturing(|it| it.within(|it| it.change(change)))?.bound;
         rename(&mut fields, alias)?;
         let slot = self.slot();
-        self.changes.all.push(CommonChange { slot, change: change.into(), is_read: false });
-        let plan = Plan::Shared(slot, Plan::Values(Vec::new()).into()).into();
+        self.changes.all.push(CommonChange { slot, change, is_read: false });
+        let query = Query::Given(slot);
         let name = alias.name.clone();
-        Ok(CommonTable { name, fields, plan, is_correlated: false, references: 0, height: 0 })
+        Ok(CommonTable { name, fields, query, is_correlated: false, references: 0, height: 0 })
     }
 
     /// Notes which changes in the current query's WITH are read. Those must have RETURNING.

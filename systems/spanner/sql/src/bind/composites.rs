@@ -3,8 +3,9 @@
 use spanner_syntax::ast::Expr as Syntax;
 use spanner_values::{Coercion, Columns, Error, Expr, Origin, Result, Type, fail};
 
+use super::Binder;
 use super::expression::fields_of;
-use super::{Binder, Typed};
+use crate::logical::Typed;
 
 impl Binder<'_> {
     /// Binds a cast to a composite type, or to an array of one.

@@ -10,10 +10,11 @@ use std::sync::Arc;
 
 use spanner_values::{Columns, Expr, Function, Identity, Type};
 
-use super::{Binder, Typed};
+use super::Binder;
 use crate::catalog::{
     Column, Declared, Element, Relation, RowType, SUPERUSER, View, is_collatable,
 };
+use crate::logical::Typed;
 
 /// The levels of an expression that take about as much of the stack as one more binder.
 const BINDER_DEPTH: usize = 4;

@@ -13,8 +13,9 @@
 use spanner_syntax::ast;
 use spanner_values::{Collation, Error, Expr, Function, Result, Type, overloads};
 
-use super::{Binder, Typed};
+use super::Binder;
 use crate::catalog::{Derivation, Key, Table, is_collatable};
+use crate::logical::Typed;
 
 /// The call that stands for COLLATE in an expression that is to be printed.
 const COLLATE: &str = "text/collate";

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use spanner_syntax::ast::{self, Alias, Name};
 use spanner_values::{Error, Expr, Result, code, error, fail};
 
+use super::Binder;
 use super::from::query_of;
-use super::{Binder, Field};
 use crate::catalog::{CheckOption, Relation, Table, View, privilege};
-use crate::plan::{Plan, RowLock, Tree};
+use crate::logical::{Field, FromItem, Query, RowLock};
 
 pub struct Destination {
     pub table: Arc<Table>,
@@ -52,7 +52,7 @@ impl Binder<'_> {
         };
         needed.iter().try_for_each(|it| self.check_right(relation, *it))?;
         self.note_use(relation);
-        self.reads_catalog = true;
+        self.footprint.reads_catalog = true;
         self.view_destination(view, &[needed, &[privilege::SELECT]].concat())
     }
 
@@ -62,13 +62,13 @@ impl Binder<'_> {
         Some(fields.iter().map(|it| matches!(it.value.expr, Expr::Column(_))).collect())
     }
 
-    /// Plans the rows of a materialized view.
-    pub fn materialized_rows(&mut self, view: &View) -> Result<Plan> {
+    /// Binds the rows of a materialized view.
+    pub fn materialized_rows(&mut self, view: &View) -> Result<Query> {
         self.within(|binder| {
-            let tree =
+            let item =
                 binder.view(view, &Alias { name: view.name.clone(), columns: Vec::new() })?;
             binder.level().used.fill(true);
-            binder.plan_rows(Tree::Inner(vec![tree], Vec::new()))
+            Ok(binder.wide_rows(vec![item], Vec::new()))
         })
     }
 
@@ -93,13 +93,13 @@ impl Binder<'_> {
         to: &Destination,
         alias: &Alias,
         lock: Option<RowLock>,
-    ) -> Result<Tree> {
+    ) -> Result<FromItem> {
         let source = self.table_source(&to.table, to.is_only, lock)?;
         let columns = self.add_destination(to, alias)?;
         assert_eq!(columns.start, 0, "The conditions of views read the first columns.");
         self.add_own_table_oid(to, alias);
         self.level().used.fill(true);
-        Ok(Tree::Leaf { source, columns, captures: Vec::new() })
+        Ok(FromItem::new(source, columns))
     }
 
     pub(super) fn add_own_table_oid(&mut self, to: &Destination, alias: &Alias) {

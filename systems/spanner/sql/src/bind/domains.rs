@@ -3,8 +3,9 @@
 use spanner_syntax::ast;
 use spanner_values::{Expr, Result, Type, Value, overloads};
 
-use super::{Binder, Typed};
+use super::Binder;
 use crate::catalog::{Column, Object};
+use crate::logical::Typed;
 
 impl Binder<'_> {
     pub(super) fn domain_cast(&mut self, inner: &ast::Expr, object: &Object) -> Result<Typed> {

@@ -6,13 +6,14 @@ mod row_query;
 use spanner_syntax::ast::{self, Expr as Syntax};
 use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error, fail};
 
-pub(super) use self::records::{fields_of, record};
 use super::call::without_sets;
 use super::declared::declared_array;
 use super::query::Bound;
 use super::types::{common_type, comparison, comparison_type};
-use super::{Binder, Captures, Field, Typed};
-use crate::plan::{Subquery, SubqueryKind};
+use super::{Binder, Captured};
+use crate::logical::{Capture, Field, Subquery, SubqueryKind, Typed};
+
+pub(super) use self::records::{fields_of, record};
 
 impl Binder<'_> {
     pub fn expr(&mut self, expr: &Syntax) -> Result<Typed> {
@@ -168,7 +169,7 @@ impl Binder<'_> {
                 if *is_all { not(any) } else { any }
             }
             Syntax::Exists(query) => {
-                let query = self.inner_query(query)?;
+                let query = self.capturing(|it| it.settled_query(query))?;
                 self.subquery(query, SubqueryKind::Exists, &mut |_| Ok(None))?.0
             }
             _ => fail!(INTERNAL, "the expression is not a predicate"),
@@ -385,7 +386,7 @@ impl Binder<'_> {
 
     fn any(&mut self, how: Comparison, left: &Syntax, right: &Syntax) -> Result<Expr> {
         let query = match right {
-            Syntax::Subquery(query) => Some(self.inner_query(query)?),
+            Syntax::Subquery(query) => Some(self.capturing(|it| it.settled_query(query))?),
             _ => None,
         };
         let mut left = match left {
@@ -444,7 +445,7 @@ impl Binder<'_> {
     }
 
     fn column_query(&mut self, query: &ast::Query, kind: SubqueryKind) -> Result<Typed> {
-        let query = self.inner_query(query)?;
+        let query = self.capturing(|it| it.settled_query(query))?;
         let (expr, fields) = self.subquery(query, kind, &mut |_| Ok(None))?;
         let [Field { value, collation, .. }] = &fields[..] else {
             fail!(SYNTAX, "subquery must return only one column")
@@ -458,41 +459,33 @@ impl Binder<'_> {
         Ok(typed)
     }
 
-    fn inner_query(&mut self, query: &ast::Query) -> Result<InnerQuery> {
-        let (bound, captures, is_correlated) = self.capturing(|it| it.settled_query(query))?;
-        Ok(InnerQuery { bound, captures, is_correlated })
-    }
-
-    /// Plans a subquery. `choose_types` may name types to which its columns convert.
+    /// Adds a subquery to the statement. `choose_types` may name types to which its columns convert.
     fn subquery(
         &mut self,
-        InnerQuery { bound, captures, is_correlated }: InnerQuery,
+        Captured { bound: Bound { select, fields }, captures, is_correlated }: Captured<Bound>,
         kind: SubqueryKind,
         choose_types: ChooseTypes,
     ) -> Result<(Expr, Vec<Field>)> {
-        let Bound { mut query, fields } = bound;
-        if kind == SubqueryKind::Exists {
-            query.prune_for_exists();
-        }
-        let (slots, arguments): (Vec<_>, _) = captures.into_iter().unzip();
-        let (mut conversions, mut compared) = (Vec::new(), Vec::new());
+        let (slots, arguments) = captures.into_iter().map(|it| (it.slot, it.value)).unzip();
+        let mut conversions = Vec::new();
+        let mut compared = Vec::new();
         for (index, ty) in choose_types(&fields)?.into_iter().flatten().enumerate() {
             let own = fields[index].value.ty;
             conversions.push(self.convert(Typed::new(Expr::Column(index), own), ty)?);
-            compared.push(self.comparable(Typed::new(query.outputs[index].clone(), own), ty)?);
+            let value = self.comparable(Typed::new(select.outputs[index].clone(), own), ty)?;
+            compared.push(Capture { slot: self.slot(), value });
         }
-        let wanted = Vec::from_iter(compared.iter().map(|_| self.slot()));
-        let number = self.with_planner(|planner| -> Result<usize> {
-            let is_in = !compared.is_empty();
-            let search =
-                if is_in { planner.search(&query, compared, wanted, &slots)? } else { None };
-            let (plan, estimate) = planner.query(query)?;
-            let plan = plan.project(conversions).into();
-            let is_pure = false;
-            let subquery = Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search };
-            Ok(planner.add_subquery(subquery))
-        })?;
-        Ok((Expr::Subquery(number, arguments), fields))
+        let search = None;
+        self.subqueries.push(Subquery {
+            kind,
+            select,
+            conversions,
+            slots,
+            is_correlated,
+            compared,
+            search,
+        });
+        Ok((Expr::Subquery(self.subqueries.len() - 1, arguments), fields))
     }
 
     fn case(
@@ -525,13 +518,6 @@ impl Binder<'_> {
         let parts = tests.into_iter().zip(results).flat_map(<[Expr; 2]>::from).chain([otherwise]);
         Ok(Typed { expr: without_sets(Expr::Case(parts.collect()))?, ..common })
     }
-}
-
-/// A subquery that is not yet planned.
-struct InnerQuery {
-    bound: Bound,
-    captures: Captures,
-    is_correlated: bool,
 }
 
 type ChooseTypes<'a> = &'a mut dyn FnMut(&[Field]) -> Result<Option<Vec<Type>>>;

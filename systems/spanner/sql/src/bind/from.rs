@@ -8,18 +8,20 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::declared::declared_in;
 use super::variables::record_field;
-use super::{Binder, Field, Typed};
+use super::{Binder, Captured};
 use crate::catalog::{
     Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, View,
     is_polymorphic, privilege, row_type_oid,
 };
-use crate::plan::{Plan, RowLock, Source, Tree};
+use crate::logical::{
+    Capture, CommonQuery, Field, FromClause, FromItem, Query, RowLock, Source, Typed,
+};
 
 /// The most tables of one FROM clause. The planner's work grows with their cube.
 const MAX_TABLES: usize = 100;
 
 impl Binder<'_> {
-    pub(super) fn tables(&mut self, from: &[ast::From]) -> Result<Vec<Tree>> {
+    pub(super) fn tables(&mut self, from: &[ast::From]) -> Result<Vec<FromItem>> {
         from.iter().map(|item| self.deeper(|it| it.item(item))).collect()
     }
 
@@ -59,7 +61,7 @@ impl Binder<'_> {
         alias: &Alias,
         is_only: bool,
         lock: Option<RowLock>,
-    ) -> Result<Tree> {
+    ) -> Result<FromItem> {
         self.note_use(&Relation::Table(table.clone()));
         let source = self.table_source(table, is_only, lock)?;
         let columns = self.add_table(table, alias)?;
@@ -68,7 +70,7 @@ impl Binder<'_> {
             // The lock needs the key of the row.
             self.level().used[columns.end - 1] = true;
         }
-        Ok(Tree::Leaf { source, columns, captures: Vec::new() })
+        Ok(FromItem::new(source, columns))
     }
 
     /// Adds fields whose expressions are their columns within a part of the wide row.
@@ -104,18 +106,20 @@ impl Binder<'_> {
         &mut self,
         alias: &Alias,
         fields: Vec<Field>,
-        source: Source,
-        captures: Vec<(usize, Expr)>,
-    ) -> Result<Tree> {
+        query: Query,
+        captures: Vec<Capture>,
+    ) -> Result<FromItem> {
         let width = fields.len();
-        Ok(Tree::Leaf {
-            source,
-            columns: self.add_fields(alias, numbered(fields), width)?,
-            captures,
-        })
+        let columns = self.add_fields(alias, numbered(fields), width)?;
+        Ok(FromItem { captures, ..FromItem::new(Source::Query(query), columns) })
     }
 
-    fn item(&mut self, item: &ast::From) -> Result<Tree> {
+    /// Returns the wide rows of the current query.
+    pub(super) fn wide_rows(&mut self, items: Vec<FromItem>, terms: Vec<Expr>) -> Query {
+        Query::Rows(FromClause::new(items, terms, self.level().used.clone()))
+    }
+
+    pub(super) fn item(&mut self, item: &ast::From) -> Result<FromItem> {
         let named = |name: &str| Alias { name: name.into(), columns: Vec::new() };
         match item {
             ast::From::Table(name, alias) => {
@@ -127,11 +131,12 @@ impl Binder<'_> {
                     (std::mem::take(&mut level.tables), std::mem::take(&mut level.fields))
                 });
                 self.pass_lock_down(&alias.name);
-                let (bound, captures, _) = self.capturing(|it| it.settled_query(query))?;
+                let Captured { bound, captures, .. } =
+                    self.capturing(|it| it.settled_query(query))?;
                 if let Some(names) = hidden {
                     (self.level().tables, self.level().fields) = names;
                 }
-                self.leaf(alias, bound.fields, Source::Query(bound.query.into()), captures)
+                self.leaf(alias, bound.fields, bound.select.into(), captures)
             }
             ast::From::Function(call, has_ordinality, alias) => {
                 let alias = alias.clone().unwrap_or(named(&call.name.name));
@@ -142,7 +147,12 @@ impl Binder<'_> {
         }
     }
 
-    fn function(&mut self, call: &ast::Call, has_ordinality: bool, alias: &Alias) -> Result<Tree> {
+    fn function(
+        &mut self,
+        call: &ast::Call,
+        has_ordinality: bool,
+        alias: &Alias,
+    ) -> Result<FromItem> {
         let definitions = self.column_definitions(call)?;
         if let Some(tree) = self.json_records(call, has_ordinality, alias, &definitions)? {
             return Ok(tree);
@@ -150,7 +160,7 @@ impl Binder<'_> {
             return self.unnest_together(call, has_ordinality, alias);
         }
         let bind = |it: &mut Self| it.routine_call(call)?.map_or_else(|| it.scalar_call(call), Ok);
-        let ((mut typed, collation), captures, _) =
+        let Captured { bound: (mut typed, collation), captures, .. } =
             self.capturing(|it| it.within(|it| it.apart(bind)))?;
         let is_aggregate =
             matches!(typed.expr, Expr::Call(it, _) if matches!(it.body, Body::Aggregate(_)));
@@ -173,15 +183,11 @@ impl Binder<'_> {
         } else if let (Some(oid), false) = (typed.declared, has_ordinality) {
             self.level().declared_rows.push((alias.name.clone(), oid));
         }
-        let mut plan = Plan::Expand {
-            input: Plan::Values(vec![Vec::new()]).into(),
-            calls: vec![typed.expr],
-            is_numbered: has_ordinality,
-        };
+        let mut query = Query::Functions { calls: vec![typed.expr], is_numbered: has_ordinality };
         if typed.ty.is_record() {
-            plan = plan.project(fields.iter().map(|it| it.value.expr.clone()).collect());
+            query = query.project(fields.iter().map(|it| it.value.expr.clone()).collect());
         }
-        self.leaf(alias, fields, Source::Plan(plan.into()), captures)
+        self.leaf(alias, fields, query, captures)
     }
 
     /// Returns the columns that the alias of a function defines.
@@ -246,7 +252,7 @@ impl Binder<'_> {
                 output.map(|it| it.1.name.as_str()).filter(|it| !it.is_empty())
             }
             _ if call.name.name == "pg_get_keywords" => {
-                self.has_system_table = true;
+                self.footprint.has_system_table = true;
                 Some("word")
             }
             (Expr::Call(function, _), ..) => function.column.as_deref(),
@@ -265,7 +271,7 @@ impl Binder<'_> {
         Ok(fields)
     }
 
-    fn relation(&mut self, name: &ast::Name, alias: &Alias, has_alias: bool) -> Result<Tree> {
+    fn relation(&mut self, name: &ast::Name, alias: &Alias, has_alias: bool) -> Result<FromItem> {
         for depth in (0..self.levels.len()).rev().filter(|_| name.schema.is_none()) {
             if let Some(common) =
                 self.levels[depth].common.iter_mut().rfind(|it| it.name == name.name)
@@ -276,12 +282,16 @@ impl Binder<'_> {
                     .iter_mut()
                     .for_each(|it| it.is_correlated |= common.is_correlated);
                 // Both readers would run the recursion, and share its working table.
-                if common.references > 1 && matches!(*common.plan, Plan::Recursive { .. }) {
+                if common.references > 1
+                    && let Query::Common(number) = common.query
+                    && let CommonQuery { query: Query::Recursive { .. }, slot: None } =
+                        self.common[number]
+                {
                     return Err(Error::unsupported("a second reference to a correlated recursion"));
                 }
                 self.descend(common.height)?;
                 self.refuse_lock_of(&alias.name, "a WITH query")?;
-                return self.leaf(alias, common.fields, Source::Plan(common.plan), Vec::new());
+                return self.leaf(alias, common.fields, common.query, Vec::new());
             }
         }
         if name.schema.is_none() && self.recursive_names.contains(&name.name) {
@@ -313,7 +323,12 @@ impl Binder<'_> {
         }
     }
 
-    fn user_relation(&mut self, relation: &Relation, alias: &Alias, is_only: bool) -> Result<Tree> {
+    fn user_relation(
+        &mut self,
+        relation: &Relation,
+        alias: &Alias,
+        is_only: bool,
+    ) -> Result<FromItem> {
         let lock = self.lock_of(&alias.name);
         self.check_right(relation, privilege::SELECT)?;
         if lock.is_some() {
@@ -321,7 +336,7 @@ impl Binder<'_> {
         }
         self.note_use(relation);
         // A fence vouches only for a table that is read, and a view may read none.
-        self.reads_catalog |= !matches!(relation, Relation::Table(_));
+        self.footprint.reads_catalog |= !matches!(relation, Relation::Table(_));
         match relation {
             Relation::Table(table) if lock.is_some() && table.materialized.is_some() => {
                 fail!(WRONG_OBJECT, "cannot lock rows in materialized view \"{}\"", table.name)
@@ -336,7 +351,7 @@ impl Binder<'_> {
     }
 
     /// Binds the one row of a sequence.
-    fn sequence(&mut self, sequence: &Sequence, alias: &Alias) -> Result<Tree> {
+    fn sequence(&mut self, sequence: &Sequence, alias: &Alias) -> Result<FromItem> {
         let mut part = |name| self.apply(name, vec![Typed::constant(sequence.oid, Type::Oid)]);
         let fields = vec![
             Field::new("last_value", part("sequence/last_value")?),
@@ -344,7 +359,7 @@ impl Binder<'_> {
             Field::new("is_called", part("sequence/is_called")?),
         ];
         let row = fields.iter().map(|it| it.value.expr.clone()).collect();
-        self.leaf(alias, fields, Source::Plan(Plan::Values(vec![row]).into()), Vec::new())
+        self.leaf(alias, fields, Query::Values(vec![row]), Vec::new())
     }
 
     /// Binds a view's query as if it were the statement.
@@ -361,7 +376,7 @@ impl Binder<'_> {
     }
 
     /// Binds a view's query, which sees no name of the statement.
-    pub(super) fn view(&mut self, view: &View, alias: &Alias) -> Result<Tree> {
+    pub(super) fn view(&mut self, view: &View, alias: &Alias) -> Result<FromItem> {
         let query = query_of(view)?;
         self.pass_lock_down(&alias.name);
         let bound = self.in_view(view, |it| it.settled_query(&query))?;
@@ -377,13 +392,11 @@ impl Binder<'_> {
         }
         self.declare_rows(alias, view.oid);
         let types = bound.fields.iter().map(|it| it.value.ty);
-        let source = if types.eq(view.columns.iter().map(Column::ty)) {
-            Source::Query(bound.query.into())
-        } else {
-            let columns = self.stored_columns(view, &bound.fields)?;
-            Source::Plan(self.plan(bound.query)?.project(columns).into())
-        };
-        self.leaf(alias, fields, source, Vec::new())
+        let mut query = Query::from(bound.select);
+        if types.ne(view.columns.iter().map(Column::ty)) {
+            query = query.project(self.stored_columns(view, &bound.fields)?);
+        }
+        self.leaf(alias, fields, query, Vec::new())
     }
 
     /// Binds a part of a view's text, with the rights of the view's owner.
@@ -441,7 +454,7 @@ impl Binder<'_> {
         kind: JoinKind,
         pair: &[ast::From; 2],
         condition: &JoinCondition,
-    ) -> Result<Tree> {
+    ) -> Result<FromItem> {
         let (first_table, first_field) = (self.level().tables.len(), self.level().fields.len());
         let left = self.deeper(|it| it.item(&pair[0]))?;
         let middle = self.level().fields.len();
@@ -468,9 +481,10 @@ impl Binder<'_> {
             }
         };
         Ok(match kind {
-            JoinKind::Inner => Tree::Inner(vec![left, right], terms),
-            JoinKind::Right => Tree::Outer { is_full: false, pair: [right, left].into(), terms },
-            _ => Tree::Outer { is_full: kind == JoinKind::Full, pair: [left, right].into(), terms },
+            JoinKind::Inner => left.inner_join(right, terms),
+            JoinKind::Left => left.left_join(right, terms),
+            JoinKind::Right => right.left_join(left, terms),
+            JoinKind::Full => left.full_join(right, terms),
         })
     }
 

@@ -6,16 +6,16 @@
 use spanner_syntax::ast::{self, Expr as Syntax};
 use spanner_values::{Body, Expr, Result, Type, overloads};
 
+use super::Binder;
 use super::select::output_name;
-use super::{Binder, Field, Typed};
-use crate::plan::{Plan, Source, Tree};
+use crate::logical::{Capture, Field, FromItem, Query, Typed};
 
 /// The alias of that table. No name in a statement is empty.
 const ALIAS: &str = "";
 
 impl Binder<'_> {
     /// Returns the table for the calls in a query's keys, if there are any.
-    pub(super) fn grouped_sets(&mut self, select: &ast::Select) -> Result<Option<Tree>> {
+    pub(super) fn grouped_sets(&mut self, select: &ast::Select) -> Result<Option<FromItem>> {
         let keys = Vec::from_iter(select.groups.iter().map(|key| self.named_item(key, select)));
         if !keys.iter().any(|key| has_set(key)) {
             return Ok(None);
@@ -32,7 +32,11 @@ impl Binder<'_> {
         let mut calls = written.clone();
         for call in &mut calls {
             let slots = Vec::from_iter(call.columns().into_iter().map(|it| (it, self.slot())));
-            captures.extend(slots.iter().map(|(column, slot)| (*slot, Expr::Column(*column))));
+            captures.extend(
+                slots
+                    .iter()
+                    .map(|(column, slot)| Capture { slot: *slot, value: Expr::Column(*column) }),
+            );
             call.substitute(&|column| {
                 let found = slots.iter().find(|it| it.0 == column);
                 Expr::Outer(found.expect("Each column has a slot.").1)
@@ -40,10 +44,9 @@ impl Binder<'_> {
         }
         // The calls keep their own types, so these fields only reserve columns.
         let fields = vec![Field::new("", Typed::constant(0, Type::Int4)); calls.len()];
-        let input = Plan::Values(vec![Vec::new()]).into();
-        let plan = Plan::Expand { input, calls, is_numbered: false };
+        let query = Query::Functions { calls, is_numbered: false };
         let alias = ast::Alias { name: ALIAS.into(), columns: Vec::new() };
-        let table = self.leaf(&alias, fields, Source::Plan(plan.into()), captures)?;
+        let table = self.leaf(&alias, fields, query, captures)?;
         let level = self.level();
         level.tables.pop();
         level.fields.truncate(level.fields.len() - written.len());

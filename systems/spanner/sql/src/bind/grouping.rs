@@ -6,8 +6,8 @@ use spanner_values::{Error, Expr, Result, Type, fail};
 use super::call::FIRST_SET;
 use super::select::named_output;
 use super::window::FIRST_WINDOW;
-use super::{Binder, Field, Level, Typed};
-use crate::plan::{Grouping, GroupingSet};
+use super::{Binder, Level};
+use crate::logical::{Field, Grouping, GroupingSet, Typed};
 
 /// Until a query is complete, its calls of `grouping` have column numbers from here.
 const FIRST_GROUPING: usize = usize::MAX / 8;

@@ -6,9 +6,9 @@ use spanner_syntax::ast::{self, Alias, Expr as Syntax};
 use spanner_values::{Coercion, Error, Expr, Result, Type, Value, fail};
 
 use super::expression::fields_of;
-use super::{Binder, Field, Typed};
+use super::{Binder, Captured};
 use crate::catalog::Column;
-use crate::plan::{Plan, Source, Tree};
+use crate::logical::{Field, FromItem, Query, Typed};
 
 /// The variant that the name of a function means.
 #[derive(Clone, Copy)]
@@ -30,17 +30,17 @@ impl Binder<'_> {
         is_numbered: bool,
         alias: &Alias,
         definitions: &[Column],
-    ) -> Result<Option<Tree>> {
+    ) -> Result<Option<FromItem>> {
         let Some(variant) = Variant::of(&call.name) else { return Ok(None) };
         let bind = |binder: &mut Self| binder.objects_and_fields(call, variant, definitions);
-        let ((objects, mut fields), captures, _) = self.capturing(|it| it.within(bind))?;
+        let Captured { bound: (objects, mut fields), captures, .. } =
+            self.capturing(|it| it.within(bind))?;
         if is_numbered {
             fields.push(Field::new("ordinality", Typed::new(Expr::Column(1), Type::Int8)));
         }
-        let input = Plan::Values(vec![Vec::new()]).into();
-        let plan = Plan::Expand { input, calls: vec![objects], is_numbered };
-        let plan = plan.project(fields.iter().map(|it| it.value.expr.clone()).collect());
-        self.leaf(alias, fields, Source::Plan(plan.into()), captures).map(Some)
+        let query = Query::Functions { calls: vec![objects], is_numbered };
+        let query = query.project(fields.iter().map(|it| it.value.expr.clone()).collect());
+        self.leaf(alias, fields, query, captures).map(Some)
     }
 
     /// Binds a call outside FROM, if it is one of these functions and makes a composite type.

@@ -4,7 +4,7 @@ use spanner_syntax::ast::{LockStrength, LockingClause};
 use spanner_values::{Result, error, fail};
 
 use super::Binder;
-use crate::plan::RowLock;
+use crate::logical::RowLock;
 
 impl Binder<'_> {
     /// Returns the lock on an item of the current FROM clause.

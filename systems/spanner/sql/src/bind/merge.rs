@@ -4,24 +4,22 @@ use spanner_syntax::ast::{self, Alias, MergeAction};
 use spanner_values::{Error, Expr, Result, fail};
 
 use super::Binder;
-use super::change::{Action, Merge, MergeClause};
 use super::destination::Destination;
-use super::rules::Rules;
-use crate::plan::{Plan, Tree};
+use crate::logical::{Action, Merge, MergeClause, Query, Rules};
 
 impl Binder<'_> {
-    /// Plans the left join of the source with the target, and binds the clauses over its rows.
+    /// Binds the left join of the source with the target, and the clauses over its rows.
     pub(super) fn merge_action(
         &mut self,
         (to, rules): (&Destination, &Rules),
         alias: &Alias,
         merge: &ast::Merge,
-    ) -> Result<(Plan, Action)> {
+    ) -> Result<(Query, Action)> {
         if to.is_view() {
             return Err(Error::unsupported("MERGE into a view"));
         }
         let target = self.read_destination(to, alias, None)?;
-        let source = self.without_target(|it| it.tables(std::slice::from_ref(&merge.source)))?;
+        let source = self.without_target(|it| it.deeper(|it| it.item(&merge.source)))?;
         if self.level().tables.iter().filter(|it| it.0 == alias.name).count() > 1 {
             fail!(DUPLICATE_ALIAS, "name \"{}\" specified more than once", alias.name);
         }
@@ -34,10 +32,8 @@ impl Binder<'_> {
                 self.without_target(|it| it.merge_clause((to, rules), clause))?
             });
         }
-        let pair = [Tree::Inner(source, Vec::new()), target].into();
-        let join = Tree::Outer { is_full: false, pair, terms: terms.clone() };
-        let plan = self.plan_rows(Tree::Inner(vec![join], Vec::new()))?;
-        Ok((plan, Action::Merge(Merge { terms, clauses })))
+        let rows = self.wide_rows(vec![source.left_join(target, terms.clone())], Vec::new());
+        Ok((rows, Action::Merge(Merge { terms, clauses })))
     }
 
     fn merge_clause(

@@ -1,7 +1,7 @@
-//! Resolves the names and types of a statement, and has it planned.
+//! The binder: it resolves the names and types of a statement, and returns its logical plan.
 //!
-//! All tables of one FROM clause share one wide row, in which each has its own columns. So the
-//! planner can join them in any order without renumbering an expression.
+//! A *level* holds the names of one query. A subquery *captures* the values that it reads from an
+//! enclosing level. The binder reads only the catalog, and knows no statistics and no costs.
 
 mod aggregate_order;
 mod call;
@@ -25,7 +25,6 @@ mod locks;
 mod matrices;
 mod merge;
 mod parameters;
-mod planning;
 mod query;
 mod renaming;
 mod routines;
@@ -44,55 +43,32 @@ mod work;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use change::{Action, Change, Conflict, Merge, no_arbiter};
-pub use common_changes::CommonChange;
+use spanner_syntax::{MAX_DEPTH, ast};
+use spanner_values::{Environment, Expr, Result, Type, error, fail};
+
+use crate::catalog::{Catalog, Derivation, Namespace, Relation, Table, privilege};
+use crate::logical::{
+    Aggregate, Capture, CommonQuery, Field, Footprint, LogicalPlan, Query, Subquery, Typed, Window,
+    Work,
+};
+
 pub use conditions::{condition_columns, condition_reads};
 pub use declared::DeclaredParameters;
 pub use derivation::without_collate;
-pub use family::{Family, Member};
 pub use literals::{Literals, check_stored_constant, neutral_environment};
 pub use matrices::MatrixCalls;
 pub use parameters::SecondUse;
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
-pub use rules::{IndexRule, Rules};
-use spanner_syntax::{MAX_DEPTH, ast};
-use spanner_values::{Environment, Expr, Result, Type, Value, error, fail};
 pub use spelling::{Analysis, StoredText, show_expression, spell_view};
 pub use type_calls::TypeCall;
 pub use variables::Variables;
-pub use work::{Work, plan, text_field};
-
-use crate::catalog::{Catalog, Derivation, Namespace, Relation, Table, privilege};
-use crate::plan::{Aggregate, Plan, Subquery, Window};
+pub use work::{BoundStatement, text_field};
 
 /// The most parts of one statement, with its views. BETWEEN and CASE repeat their operands.
 const MAX_PARTS: usize = 4_000_000;
 
 /// The columns that every table of PostgreSQL has.
 const SYSTEM_COLUMNS: [&str; 6] = ["tableoid", "ctid", "xmin", "xmax", "cmin", "cmax"];
-
-/// Slots, and the values that a subquery finds in them.
-type Captures = Vec<(usize, Expr)>;
-
-/// An expression with its type.
-#[derive(Clone, Debug)]
-pub struct Typed {
-    pub expr: Expr,
-    pub ty: Type,
-    pub modifier: i32,
-    /// The OID of its domain or its row type, or of an array of those.
-    pub declared: Option<u32>,
-}
-
-/// A column of a result, or one that a name can refer to.
-#[derive(Clone, Debug)]
-pub struct Field {
-    pub name: String,
-    pub value: Typed,
-    /// The OID of its table and its number there, or zeros.
-    pub origin: (u32, i16),
-    pub collation: Derivation,
-}
 
 /// The names of one query.
 #[derive(Default)]
@@ -132,7 +108,7 @@ struct Level {
     /// The calls that return rows within GROUP BY, each with its column.
     grouped_sets: Vec<(Expr, usize)>,
     /// The slots through which the subquery that is being bound reads this query's row.
-    captures: Captures,
+    captures: Vec<Capture>,
     /// Whether the subquery that is being bound reads anything outside itself.
     is_correlated: bool,
     common: Vec<CommonTable>,
@@ -143,12 +119,21 @@ struct Level {
 struct CommonTable {
     name: String,
     fields: Vec<Field>,
-    plan: Arc<Plan>,
+    query: Query,
     /// Whether its rows depend on an enclosing query or on a recursion.
     is_correlated: bool,
     references: usize,
     /// The depth of its plan.
     height: usize,
+}
+
+/// Something that is bound as a subquery.
+struct Captured<T> {
+    bound: T,
+    /// The values that it takes from the current row.
+    captures: Vec<Capture>,
+    /// Whether it depends on anything outside itself.
+    is_correlated: bool,
 }
 
 pub struct Binder<'a> {
@@ -179,21 +164,17 @@ pub struct Binder<'a> {
     pub second_uses: Vec<SecondUse>,
     pub type_calls: Vec<TypeCall>,
     pub subqueries: Vec<Subquery>,
-    pub slots: usize,
+    common: Vec<CommonQuery>,
+    pub footprint: Footprint,
     pub changes: common_changes::CommonChanges,
-    pub basis: crate::statistics::PlanBasis,
-    pub relations: Vec<Relation>,
-    pub reads_catalog: bool,
     /// Whether the plan has a constant that depends on the time or the time zone.
     pub is_transient: bool,
-    pub takes_locks: bool,
     /// Whether the choice of an index can depend on the literals of the statement.
     pub needs_literals: bool,
     /// The strings of the text that is being stored or changed.
     pub literals: Option<Literals>,
     /// The replacements in the text of a view that is being shown.
     spelling: Option<spelling::Spelling>,
-    pub has_system_table: bool,
     /// Whether casts and arrays of constants stay as written, for a text that clients will see.
     pub is_verbatim: bool,
     pub matrix_calls: MatrixCalls,
@@ -210,9 +191,6 @@ pub struct Binder<'a> {
     /// Whether any expression of a table's definition is being bound.
     is_over_table: bool,
     pub sequence_calls: sequence_calls::SequenceCalls,
-    /// Whether it may run a function, a procedure or a trigger of a user.
-    pub calls_routines: bool,
-    pub calls_volatile_routine: bool,
     /// The names of the routine whose statement is being bound.
     pub variables: Option<Variables>,
     /// The queries of each WITH RECURSIVE that is being bound.
@@ -250,29 +228,22 @@ impl<'a> Binder<'a> {
             second_uses: Vec::new(),
             type_calls: Vec::new(),
             subqueries: Vec::new(),
-            slots: 0,
+            common: Vec::new(),
+            footprint: Footprint::default(),
             changes: Default::default(),
-            basis: Default::default(),
-            relations: Vec::new(),
-            reads_catalog: false,
             is_transient: false,
-            takes_locks: false,
             needs_literals: false,
             literals: None,
             spelling: None,
-            has_system_table: false,
             is_verbatim: false,
             matrix_calls: MatrixCalls::default(),
             keeps_collate: false,
             derivation: Derivation::None,
             last_record: Vec::new(),
             has_collated_record: false,
-
             is_in_table_text: false,
             is_over_table: false,
             sequence_calls: Default::default(),
-            calls_routines: false,
-            calls_volatile_routine: false,
             variables: None,
             recursive_names: Vec::new(),
             inherited_locks: Vec::new(),
@@ -285,12 +256,18 @@ impl<'a> Binder<'a> {
         }
     }
 
+    /// Completes the logical plan of the statement that it has bound.
+    pub fn finish(&mut self, work: Work<Query>) -> LogicalPlan {
+        let subqueries = std::mem::take(&mut self.subqueries);
+        LogicalPlan { work, subqueries, common: std::mem::take(&mut self.common) }
+    }
+
     /// Returns whether the order of some calls matters, so that each row must pass all operators
     /// before the next one is computed.
     pub fn is_row_by_row(&self) -> bool {
         self.sequence_calls.is_ordered()
             || self.sequence_calls.takes_advisory_locks
-            || self.calls_volatile_routine
+            || self.footprint.calls_volatile_routine
     }
 
     /// Returns the greatest depth of the plans so far.
@@ -364,7 +341,7 @@ impl<'a> Binder<'a> {
     /// that right only if it does.
     pub fn check_reads(&self) -> Result<()> {
         let is_read = |it: &&Relation| self.read_columns.iter().any(|read| read.0 == it.oid());
-        let mut read = self.relations.iter().filter(is_read);
+        let mut read = self.footprint.relations.iter().filter(is_read);
         read.try_for_each(|it| self.check_right(it, privilege::SELECT))
     }
 
@@ -423,20 +400,17 @@ impl<'a> Binder<'a> {
         self.deeper(|_| Ok(operand.clone()))
     }
 
-    /// Binds a subquery. Returns the values that it takes from the current row, and whether it
-    /// depends on anything outside itself.
-    fn capturing<T>(
-        &mut self,
-        bind: impl FnOnce(&mut Self) -> Result<T>,
-    ) -> Result<(T, Captures, bool)> {
+    /// Binds a subquery.
+    fn capturing<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<Captured<T>> {
         let bound = bind(self)?;
         let level = self.level();
-        Ok((bound, std::mem::take(&mut level.captures), std::mem::take(&mut level.is_correlated)))
+        let captures = std::mem::take(&mut level.captures);
+        Ok(Captured { bound, captures, is_correlated: std::mem::take(&mut level.is_correlated) })
     }
 
     fn note_use(&mut self, relation: &Relation) {
-        if !self.relations.iter().any(|it| it.oid() == relation.oid()) {
-            self.relations.push(relation.clone());
+        if !self.footprint.relations.iter().any(|it| it.oid() == relation.oid()) {
+            self.footprint.relations.push(relation.clone());
         }
     }
 
@@ -526,7 +500,7 @@ impl<'a> Binder<'a> {
     }
 
     fn no_column(&self, name: &str, shown: &str) -> spanner_values::Error {
-        if self.has_system_table || SYSTEM_COLUMNS.contains(&name) {
+        if self.footprint.has_system_table || SYSTEM_COLUMNS.contains(&name) {
             return spanner_values::Error::unsupported(format!("the system's column {shown}"));
         }
         error!(UNDEFINED_COLUMN, "column {shown} does not exist")
@@ -538,41 +512,13 @@ impl<'a> Binder<'a> {
         let (innermost, level) = (self.levels.len() - 1, &mut self.levels[depth]);
         field.value.expr.columns().into_iter().for_each(|column| level.used[column] = true);
         if depth < innermost {
-            level.captures.push((
-                self.slots,
-                std::mem::replace(&mut field.value.expr, Expr::Outer(self.slots)),
-            ));
-            self.slots += 1;
+            let slot = self.footprint.slots;
+            let value = std::mem::replace(&mut field.value.expr, Expr::Outer(slot));
+            level.captures.push(Capture { slot, value });
+            self.footprint.slots += 1;
             self.levels[depth..innermost].iter_mut().for_each(|level| level.is_correlated = true);
         }
         field
-    }
-}
-
-impl Typed {
-    pub fn new(expr: Expr, ty: Type) -> Typed {
-        Typed { expr, ty, modifier: -1, declared: None }
-    }
-
-    pub fn constant(value: impl Into<Value>, ty: Type) -> Typed {
-        Typed::new(Expr::Constant(value.into(), ty), ty)
-    }
-}
-
-impl Field {
-    pub fn new(name: &str, value: Typed) -> Field {
-        let collation = Derivation::declared(value.ty, None);
-        Field { name: name.into(), value, origin: (0, 0), collation }
-    }
-
-    /// Gives it the collation of the expression that computes it.
-    fn derived(self, collation: Derivation) -> Field {
-        let is_collatable = self.collation != Derivation::None || self.value.ty == Type::Unknown;
-        if is_collatable && collation != Derivation::None {
-            Field { collation, ..self }
-        } else {
-            self
-        }
     }
 }
 

@@ -17,9 +17,10 @@
 use spanner_syntax::ast::{Definition, Statement};
 use spanner_values::{Coercion, Environment, Expr, Result, Type, cast, error};
 
+use super::Binder;
 use super::types::common_type;
-use super::{Binder, Typed};
 use crate::catalog::is_collatable;
+use crate::logical::Typed;
 
 /// The type that a parameter has unless a use with an earlier turn gives it another.
 pub(super) struct Guess {

@@ -1,21 +1,19 @@
 //! Queries: WITH, VALUES and set operations.
 
-use std::sync::Arc;
-
 use spanner_syntax::MAX_DEPTH;
 use spanner_syntax::ast::{self, Body, SetOperator};
 use spanner_values::{Error, Expr, Result, Type, fail};
 
 use super::declared::common_declared;
-use super::from::{numbered, rename};
+use super::from::rename;
 use super::types::common_type;
-use super::{Binder, CommonTable, Field, Typed};
+use super::{Binder, Captured, CommonTable};
 use crate::catalog::Derivation;
-use crate::plan::{Plan, Query, Source, Tree};
+use crate::logical::{CommonQuery, Field, Query, Select, Typed};
 
-/// A query that is not yet planned, and its columns.
+/// A query and its columns.
 pub struct Bound {
-    pub query: Query,
+    pub select: Select,
     pub fields: Vec<Field>,
 }
 
@@ -23,7 +21,7 @@ impl Binder<'_> {
     /// Binds a query, in which columns of unknown type become text.
     pub fn settled_query(&mut self, query: &ast::Query) -> Result<Bound> {
         let mut bound = self.query(query)?;
-        for (field, output) in bound.fields.iter_mut().zip(&mut bound.query.outputs) {
+        for (field, output) in bound.fields.iter_mut().zip(&mut bound.select.outputs) {
             if field.value.ty == Type::Unknown {
                 field.value = self.settle(field.value.clone())?;
                 *output = field.value.expr.clone();
@@ -36,7 +34,7 @@ impl Binder<'_> {
         let mut locks = std::mem::take(&mut self.inherited_locks);
         locks.extend_from_slice(&query.locks);
         self.within(|binder| {
-            binder.takes_locks |= !locks.is_empty();
+            binder.footprint.takes_locks |= !locks.is_empty();
             binder.level().locks = locks;
             if let Body::Set(..) = query.body {
                 binder.refuse_locks_with("UNION, INTERSECT or EXCEPT")?;
@@ -53,7 +51,7 @@ impl Binder<'_> {
         if let Body::Nested(_) = query.body {
             self.inherited_locks = std::mem::take(&mut self.level().locks);
         }
-        let (source, fields) = match &query.body {
+        let (rows, fields) = match &query.body {
             Body::Select(select) => {
                 let from = self.tables(&select.from)?;
                 return self.select(query, select, from);
@@ -64,50 +62,49 @@ impl Binder<'_> {
                 return self.query(inner);
             }
             Body::Nested(inner) => {
-                self.settled_query(inner).map(|it| (Source::Query(it.query.into()), it.fields))?
+                self.settled_query(inner).map(|it| (it.select.into(), it.fields))?
             }
-            Body::Values(rows) => self.values(rows).map(|it| (Source::Plan(it.0.into()), it.1))?,
+            Body::Values(rows) => self.values(rows)?,
             Body::Set(operator, is_all, pair) => {
                 let (left, right) = (self.query(&pair[0])?, self.query(&pair[1])?);
                 let (pair, fields) = self.matched(*operator, left, right)?;
                 if !is_all || *operator != SetOperator::Union {
                     fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
                 }
-                (Source::Plan(Plan::set(*operator, *is_all, pair).into()), fields)
+                (Query::Set { operator: *operator, is_all: *is_all, pair }, fields)
             }
         };
-        let width = fields.len();
-        let columns = self.add_fields(&ast::Alias::default(), numbered(fields), width)?;
+        let item = self.leaf(&ast::Alias::default(), fields, rows, Vec::new())?;
         let all = ast::Select {
             items: vec![(ast::Expr::Star(None, 0..0), None)],
             ..ast::Select::default()
         };
-        self.select(query, &all, vec![Tree::Leaf { source, columns, captures: Vec::new() }])
+        self.select(query, &all, vec![item])
     }
 
-    /// Plans a query whose columns are converted to these types.
-    fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Plan> {
+    /// Converts the columns of a query to these types.
+    fn converted(&mut self, bound: Bound, types: &[Type]) -> Result<Query> {
         self.adapted(bound, &mut |binder, index, typed| binder.convert(typed, types[index]))
     }
 
-    /// Plans a query, and applies a conversion to each of its columns.
+    /// Applies a conversion to each column of a query.
     pub fn adapted(
         &mut self,
         mut bound: Bound,
         adapt: &mut dyn FnMut(&mut Self, usize, Typed) -> Result<Expr>,
-    ) -> Result<Plan> {
+    ) -> Result<Query> {
         let mut exprs = Vec::new();
         for (index, field) in bound.fields.iter().enumerate() {
             let mut typed = field.value.clone();
             match typed.ty {
                 Type::Unknown => {
-                    bound.query.outputs[index] = Expr::Constant(Default::default(), Type::Text)
+                    bound.select.outputs[index] = Expr::Constant(Default::default(), Type::Text)
                 }
                 _ => typed.expr = Expr::Column(index),
             }
             exprs.push(adapt(self, index, typed)?);
         }
-        Ok(self.plan(bound.query)?.project(exprs))
+        Ok(Query::from(bound.select).project(exprs))
     }
 
     pub(super) fn with(&mut self, all: &[ast::CommonTable]) -> Result<()> {
@@ -141,18 +138,20 @@ impl Binder<'_> {
                 }
                 _ => {
                     let bound = it.settled_query(&common.query)?;
-                    Ok((it.plan(bound.query)?, bound.fields))
+                    Ok((bound.select.into(), bound.fields))
                 }
             };
-            let (((plan, mut fields), height), _, is_correlated) =
+            let Captured { bound: ((query, mut fields), height), is_correlated, .. } =
                 self.capturing(|it| it.measured(bind))?;
             rename(&mut fields, &common.alias)?;
-            let plan = if is_correlated { plan } else { Plan::Shared(self.slot(), plan.into()) };
+            let slot = if is_correlated { None } else { Some(self.slot()) };
+            self.common.push(CommonQuery { query, slot });
+            let query = Query::Common(self.common.len() - 1);
             let name = common.alias.name.clone();
             self.level().common.push(CommonTable {
                 name,
                 fields,
-                plan: plan.into(),
+                query,
                 is_correlated,
                 references: 0,
                 height,
@@ -163,8 +162,8 @@ impl Binder<'_> {
     }
 
     pub(super) fn slot(&mut self) -> usize {
-        self.slots += 1;
-        self.slots - 1
+        self.footprint.slots += 1;
+        self.footprint.slots - 1
     }
 
     fn recursion(
@@ -172,7 +171,7 @@ impl Binder<'_> {
         common: &ast::CommonTable,
         is_all: bool,
         pair: &[ast::Query; 2],
-    ) -> Result<(Plan, Vec<Field>)> {
+    ) -> Result<(Query, Vec<Field>)> {
         let query = &common.query;
         if !query.order.is_empty()
             || query.limit.is_some()
@@ -184,26 +183,24 @@ impl Binder<'_> {
         }
         let (mut first, slot) = (self.settled_query(&pair[0])?, self.slot());
         rename(&mut first.fields, &common.alias)?;
-        let (name, fields, plan) =
-            (common.alias.name.clone(), first.fields.clone(), Arc::new(Plan::Working(slot)));
         self.level().common.push(CommonTable {
-            name,
-            fields,
-            plan,
+            name: common.alias.name.clone(),
+            fields: first.fields.clone(),
+            query: Query::Working(slot),
             is_correlated: true,
             references: 0,
             height: 0,
         });
-        let (types, step) =
-            (first.fields.iter().map(|it| it.value.ty).collect::<Vec<_>>(), self.query(&pair[1])?);
+        let types = Vec::from_iter(first.fields.iter().map(|it| it.value.ty));
+        let step = self.query(&pair[1])?;
         let (pair, fields) = self.matched(SetOperator::Union, first, step)?;
         if !is_all {
             fields.iter().try_for_each(|it| self.check_equality(it.value.ty))?;
         }
-        let plan = match self.level().common[0].references {
-            0 => Plan::set(SetOperator::Union, is_all, pair),
+        let query = match self.level().common[0].references {
+            0 => Query::Set { operator: SetOperator::Union, is_all, pair },
             1 if fields.iter().map(|it| it.value.ty).eq(types) => {
-                Plan::Recursive { slot, is_all, pair: pair.map(Arc::new) }
+                Query::Recursive { slot, is_all, pair }
             }
             1 => fail!(
                 TYPE_MISMATCH,
@@ -216,16 +213,16 @@ impl Binder<'_> {
                 common.alias.name
             ),
         };
-        Ok((plan, fields))
+        Ok((query, fields))
     }
 
-    /// Plans the two sides of a set operation with common types.
+    /// Gives the two sides of a set operation common types.
     fn matched(
         &mut self,
         operator: SetOperator,
         left: Bound,
         right: Bound,
-    ) -> Result<([Plan; 2], Vec<Field>)> {
+    ) -> Result<(Box<[Query; 2]>, Vec<Field>)> {
         let name = format!("{operator:?}").to_uppercase();
         if left.fields.len() != right.fields.len() {
             fail!(SYNTAX, "each {name} query must have the same number of columns");
@@ -241,14 +238,14 @@ impl Binder<'_> {
             fields.push(field.derived(a.collation.max(*collation)));
         }
         let types: Vec<_> = fields.iter().map(|it| it.value.ty).collect();
-        Ok(([self.converted(left, &types)?, self.converted(right, &types)?], fields))
+        Ok(([self.converted(left, &types)?, self.converted(right, &types)?].into(), fields))
     }
 
-    fn values(&mut self, rows: &[Vec<ast::Expr>]) -> Result<(Plan, Vec<Field>)> {
+    fn values(&mut self, rows: &[Vec<ast::Expr>]) -> Result<(Query, Vec<Field>)> {
         if rows.iter().any(|row| row.len() != rows[0].len()) {
             fail!(SYNTAX, "VALUES lists must all be the same length");
         }
-        let (mut planned, mut fields) = (vec![Vec::new(); rows.len()], Vec::new());
+        let (mut bound, mut fields) = (vec![Vec::new(); rows.len()], Vec::new());
         let mut columns = vec![(Vec::new(), Derivation::None); rows[0].len()];
         for row in rows {
             for (expr, (column, collation)) in row.iter().zip(&mut columns) {
@@ -262,10 +259,10 @@ impl Binder<'_> {
         }
         for (index, (column, collation)) in columns.into_iter().enumerate() {
             let (exprs, value) = self.unify(column, "VALUES")?;
-            planned.iter_mut().zip(exprs).for_each(|(row, expr)| row.push(expr));
+            bound.iter_mut().zip(exprs).for_each(|(row, expr)| row.push(expr));
 
             fields.push(Field::new(&format!("column{}", index + 1), value).derived(collation));
         }
-        Ok((Plan::Values(planned), fields))
+        Ok((Query::Values(bound), fields))
     }
 }

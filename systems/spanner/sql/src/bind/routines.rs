@@ -8,14 +8,14 @@ use spanner_values::{
     code, error, fail, is_in_postgres, overloads, quote_name,
 };
 
+use super::Binder;
 use super::expression::fields_of;
 use super::types::choose;
-use super::{Binder, Field, Typed};
 use crate::catalog::{
     Direction, Element, Object, PG_CATALOG, Routine, TRIGGER_TYPE, Table, is_collatable,
     is_polymorphic, privilege,
 };
-use crate::plan::Plan;
+use crate::logical::{Field, Query, Typed};
 
 /// The built-in functions that can take a row as their only argument.
 const ROW_FUNCTIONS: &str = "array_agg concat count json_agg json_build_array jsonb_agg \
@@ -84,11 +84,11 @@ impl Binder<'_> {
         Ok(Some(Field::new(&call.name.name, typed).derived(self.derivation)))
     }
 
-    /// Plans CALL. It returns one row if the procedure has outputs.
+    /// Binds CALL. It returns one row if the procedure has outputs.
     pub(super) fn procedure_call(
         &mut self,
         call: &ast::Call,
-    ) -> Result<(Plan, Option<Vec<Field>>)> {
+    ) -> Result<(Query, Option<Vec<Field>>)> {
         let name = &call.name.name;
         let typed = match self.any_routine_call(call, true)? {
             Some((typed, true)) => typed,
@@ -101,19 +101,19 @@ impl Binder<'_> {
             fail!(UNSUPPORTED, "cannot use subquery in CALL argument");
         }
         let fields = self.declared_fields(&typed, Expr::Column(0));
-        let result = Plan::Values(vec![vec![typed.expr]]);
-        let plan = match &fields {
+        let result = Query::Values(vec![vec![typed.expr]]);
+        let query = match &fields {
             Some(fields) => result.project(fields.iter().map(|it| it.value.expr.clone()).collect()),
-            None => Plan::Filter(result.into(), Expr::Constant(false.into(), Type::Bool)),
+            None => Query::Discard(result.into()),
         };
-        Ok((plan, fields))
+        Ok((query, fields))
     }
 
     /// Notes that the statement may run routines. No fence shows a change of one.
     pub(super) fn note_routine(&mut self, volatility: Volatility) {
         self.has_user_types = true;
-        self.calls_routines = true;
-        self.calls_volatile_routine |= volatility == Volatility::Volatile;
+        self.footprint.calls_routines = true;
+        self.footprint.calls_volatile_routine |= volatility == Volatility::Volatile;
     }
 
     /// Notes that the statement changes the rows of a table, which may fire triggers.

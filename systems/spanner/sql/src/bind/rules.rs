@@ -1,4 +1,4 @@
-//! The rules that every row of a table obeys.
+//! Binds the stored expressions of a table.
 
 use std::sync::Arc;
 
@@ -6,54 +6,14 @@ use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error};
 
 use super::Binder;
 use crate::catalog::{FIRST_OID, Key, Object, Partition, PartitionBound, Relation, Table};
-
-/// A table, with its stored expressions bound over its rows.
-pub struct Rules {
-    pub table: Arc<Table>,
-    pub indexes: Vec<IndexRule>,
-    pub checks: Vec<Expr>,
-    pub defaults: Vec<Expr>,
-    /// The generated columns, with their expressions.
-    pub generated: Vec<(usize, Expr)>,
-    /// The conditions of its columns' domains, each with the error of its violation.
-    pub domain_checks: Vec<(Expr, Error)>,
-    /// For each array of a domain its column, and the conditions over a row of one element.
-    pub element_checks: Vec<(usize, Vec<(Expr, Error)>)>,
-    pub is_referenced: bool,
-    /// For a partition, its bound and those of the tables above it.
-    pub bounds: Vec<BoundRule>,
-}
-
-/// The condition that a row belongs to one partition of a table.
-pub struct BoundRule {
-    pub parent: Arc<Table>,
-    /// The parent's key, over a row of the table that has the rule.
-    pub keys: Vec<Expr>,
-    bound: PartitionBound,
-    /// For the default partition, the bounds of the others.
-    others: Vec<PartitionBound>,
-}
-
-#[derive(Clone, Default)]
-pub struct IndexRule {
-    pub name: String,
-    pub number: u8,
-    /// Whether the indexed values are the whole key of an entry. A deferrable constraint's are not.
-    pub is_unique: bool,
-    pub is_deferrable: bool,
-    pub has_equal_nulls: bool,
-    pub has_entries: bool,
-    pub keys: Vec<Expr>,
-    pub types: Vec<Type>,
-    pub predicate: Option<Expr>,
-}
+use crate::logical::{BoundRule, IndexRule, Rules};
 
 impl Binder<'_> {
     pub fn rules(&mut self, table: &Arc<Table>) -> Result<Rules> {
         self.note_use(&Relation::Table(table.clone()));
         self.note_triggers(table);
         // A sequence in a default is dropped only with a change of the table.
-        let reads_catalog = self.reads_catalog;
+        let reads_catalog = self.footprint.reads_catalog;
         let checks = table
             .checks
             .iter()
@@ -83,7 +43,7 @@ impl Binder<'_> {
         let is_referenced = self.catalog.foreign_keys().any(|(_, key)| {
             key.parent == table.oid || bounds.iter().any(|it| it.parent.oid == key.parent)
         });
-        self.reads_catalog = reads_catalog;
+        self.footprint.reads_catalog = reads_catalog;
         Ok(Rules {
             table: table.clone(),
             indexes: self.index_rules(table)?,
@@ -186,31 +146,6 @@ impl Binder<'_> {
             checks.push((condition, error));
         }
         Ok(checks)
-    }
-}
-
-impl BoundRule {
-    pub fn allows(&self, key: &[Value]) -> bool {
-        match &self.bound {
-            PartitionBound::Default => !self.others.iter().any(|it| it.contains(key)),
-            bound => bound.contains(key),
-        }
-    }
-}
-
-impl IndexRule {
-    /// Returns whether two rows with these indexed values are duplicates.
-    pub fn counts(&self, values: &[Value]) -> bool {
-        self.has_equal_nulls || !values.contains(&Value::Null)
-    }
-}
-
-impl Rules {
-    /// Returns the expressions that make a row from the values of some columns.
-    pub fn row_from(&self, columns: &[usize]) -> Vec<Expr> {
-        let mut row = self.defaults.clone();
-        columns.iter().enumerate().for_each(|(index, column)| row[*column] = Expr::Column(index));
-        row
     }
 }
 

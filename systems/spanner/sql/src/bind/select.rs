@@ -11,8 +11,8 @@ use spanner_values::{Expr, Result, Type, Volatility, error, fail};
 use super::call::FIRST_SET;
 use super::query::Bound;
 use super::window::FIRST_WINDOW;
-use super::{Binder, Field, Level, Typed};
-use crate::plan::{Query, SortKey, Tree};
+use super::{Binder, Level};
+use crate::logical::{Field, FromClause, FromItem, Select, SortKey, Typed};
 
 /// PostgreSQL's limit.
 const MAX_OUTPUTS: usize = 1664;
@@ -22,7 +22,7 @@ impl Binder<'_> {
         &mut self,
         query: &ast::Query,
         select: &ast::Select,
-        mut from: Vec<Tree>,
+        mut from: Vec<FromItem>,
     ) -> Result<Bound> {
         let first_guess = self.guesses.len();
         let early_filter = if self.has_released_order { select.filter.as_ref() } else { None };
@@ -72,9 +72,8 @@ impl Binder<'_> {
         outputs.iter_mut().chain(&mut sets).for_each(|output| output.substitute(&place));
         let (limit, offset) = self.counts(query)?;
         self.apply_guesses(first_guess);
-        let query = Query {
-            from: Tree::Inner(from, terms),
-            used,
+        let select = Select {
+            from: FromClause::new(from, terms, used),
             grouping,
             windows,
             sets,
@@ -86,7 +85,7 @@ impl Binder<'_> {
             offset,
             has_ties: query.has_ties,
         };
-        Ok(Bound { query, fields })
+        Ok(Bound { select, fields })
     }
 
     /// Binds WHERE and HAVING, which allow neither windows nor calls that return rows.

@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use spanner_values::{Deparser, Expr, quote_name};
 
+use super::Binder;
 use super::literals::{Literals, append_tokens, neutral_environment};
-use super::{Binder, Field};
 use crate::catalog::{Namespace, Table, View};
+use crate::logical::Field;
 
 /// The replacements in one text.
 pub(super) struct Spelling {

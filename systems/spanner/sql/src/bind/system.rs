@@ -3,10 +3,10 @@
 use spanner_syntax::ast::Alias;
 use spanner_values::{Error, Expr, Result, Type, fail, overloads};
 
+use super::Binder;
 use super::from::stored_fields;
-use super::{Binder, Field, Typed};
 use crate::catalog::Table;
-use crate::plan::{Plan, Source, Tree};
+use crate::logical::{Field, FromItem, Query, Source, Typed};
 use crate::system::SystemTable;
 
 impl Binder<'_> {
@@ -15,7 +15,7 @@ impl Binder<'_> {
         &mut self,
         table: &'static SystemTable,
         alias: &Alias,
-    ) -> Result<Tree> {
+    ) -> Result<FromItem> {
         if self.variables.is_some()
             && ["pg_cursors", "pg_prepared_statements"].contains(&table.name)
         {
@@ -23,8 +23,8 @@ impl Binder<'_> {
         } else if table.is_secret() && !self.names.is_superuser(self.role) {
             fail!(PRIVILEGE, "permission denied for table {}", table.name);
         }
-        self.reads_catalog = true;
-        self.has_system_table = true;
+        self.footprint.reads_catalog = true;
+        self.footprint.has_system_table = true;
         let mut fields = stored_fields(table.oid, &table.columns);
         for (place, function) in &table.computed {
             let call = Expr::Call(&overloads(function)[0], vec![Expr::Column(*place)]);
@@ -33,8 +33,7 @@ impl Binder<'_> {
         self.declare_rows(alias, table.oid);
         let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
         self.level().table_oids.push((alias.name.clone(), Expr::Column(columns.end - 1)));
-        let source = Source::Plan(Plan::System(table).into());
-        Ok(Tree::Leaf { source, columns, captures: Vec::new() })
+        Ok(FromItem::new(Source::Query(Query::System(table)), columns))
     }
 
     /// Lets a stored table have `tableoid`, which is the start of the key in this column.

@@ -7,7 +7,8 @@
 
 use spanner_values::{Expr, Result, Type, overloads};
 
-use super::{Binder, Typed};
+use super::Binder;
+use crate::logical::Typed;
 
 /// A parameter that has got the type of a function's argument.
 #[derive(Clone, Copy)]

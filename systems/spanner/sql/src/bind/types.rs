@@ -5,10 +5,11 @@ use spanner_values::{
     Volatility, error, fail,
 };
 
+use super::Binder;
 use super::declared::common_declared;
 use super::literals::{depends_on_session, parse_frozen};
-use super::{Binder, Typed};
 use crate::catalog::Column;
+use crate::logical::Typed;
 
 /// A plan holds no larger constant in place of the operation that computes it.
 const MAX_FOLDED_BYTES: usize = 1 << 20;
@@ -37,7 +38,8 @@ impl Binder<'_> {
                     self.check_record_literal(value.text())?;
                 }
                 self.is_transient |= depends_on_session(value.text(), base);
-                self.reads_catalog |= is_in_catalog(base) && value.text().parse::<u32>().is_err();
+                self.footprint.reads_catalog |=
+                    is_in_catalog(base) && value.text().parse::<u32>().is_err();
                 let parsed = self.parse_literal(value.text(), to)?;
                 if let Some(literals) = &mut self.literals {
                     literals.note_conversion(&value, to, &parsed);
@@ -65,7 +67,7 @@ impl Binder<'_> {
                 {
                     self.note_second_use(index, from, to);
                 }
-                self.reads_catalog |= is_in_catalog(base);
+                self.footprint.reads_catalog |= is_in_catalog(base);
                 self.fold(Expr::Cast(from, to, expr.into()), to)
             }
         })

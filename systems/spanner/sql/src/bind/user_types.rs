@@ -3,9 +3,10 @@
 use spanner_syntax::ast::{self, Name, UserType};
 use spanner_values::{Error, Expr, Result, Type, code, fail};
 
+use super::Binder;
 use super::literals::NameUse;
-use super::{Binder, Typed};
 use crate::catalog::{Declared, Kind};
+use crate::logical::Typed;
 
 /// The functions of each extension, and whether they work.
 const EXTENSION_FUNCTIONS: [(&str, &str, bool); 5] = [

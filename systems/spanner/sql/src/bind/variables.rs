@@ -9,9 +9,9 @@ use spanner_syntax::ast::program::{Binding, Preference};
 use spanner_syntax::ast::{self, Alias, Body, ChangeKind, SCHEMA_SEPARATOR, Statement};
 use spanner_values::{Expr, Result, Type, code, error, fail, overloads};
 
-use super::{Binder, Field, Typed};
+use super::Binder;
 use crate::catalog::{Declared, RowType};
-use crate::plan::{Plan, Source, Tree};
+use crate::logical::{Field, FromItem, Query, Typed};
 
 #[derive(Clone, Default)]
 pub struct Variables {
@@ -164,15 +164,14 @@ impl Binder<'_> {
         &mut self,
         name: &ast::Name,
         alias: &Alias,
-    ) -> Option<Result<Tree>> {
+    ) -> Option<Result<FromItem>> {
         let tables = &self.variables.as_ref()?.tables;
         let place = tables.iter().position(|it| name.schema.is_none() && it.0 == name.name)?;
         let row = tables[place].1.clone();
         let slot = self.slot();
         self.variables.as_mut()?.table_slots.push((slot, place));
         let fields = (0..row.fields.len()).map(|place| field(0, &row, place)).collect();
-        let plan = Plan::Shared(slot, Plan::Values(Vec::new()).into());
-        Some(self.leaf(alias, fields, Source::Plan(plan.into()), Vec::new()))
+        Some(self.leaf(alias, fields, Query::Given(slot), Vec::new()))
     }
 }
 

@@ -3,8 +3,8 @@
 use spanner_syntax::ast::{self, Frame, FrameBound, FrameUnits};
 use spanner_values::{Body, Coercion, Error, Expr, Result, Type, error, fail};
 
-use super::{Binder, Typed};
-use crate::plan::{SortKey, Window};
+use super::Binder;
+use crate::logical::{SortKey, Typed, Window};
 
 /// Until a query is complete, its calls with OVER have column numbers from here.
 pub const FIRST_WINDOW: usize = usize::MAX / 4;

@@ -1,101 +1,105 @@
-//! What a statement does once it is planned.
-
-use std::sync::Arc;
+//! Binds a whole statement.
 
 use spanner_syntax::ast::{ExplainOptions, Statement};
-use spanner_values::{Error, Expr, Result, Type, Volatility};
+use spanner_values::{Error, Result, Type, Volatility};
 
-use super::{Binder, Change, Field, Typed};
-use crate::plan::{Explanation, Plan, Subject};
+use super::Binder;
+use crate::logical::{Field, Query, Typed, Work};
 
-pub enum Work {
-    Query(Arc<Plan>),
-    CopyOut(Arc<Plan>, Vec<Field>),
-    Change(Box<Change>),
-    /// The statement needs no plan.
-    Direct,
+pub struct BoundStatement {
+    pub work: Work<Query>,
+    /// The columns of its result, if it returns rows.
+    pub fields: Option<Vec<Field>>,
 }
 
-pub fn plan(binder: &mut Binder, statement: &Statement) -> Result<(Work, Option<Vec<Field>>)> {
-    Ok(match statement {
-        Statement::Query(query) | Statement::CopyOut(query, _) => {
-            let bound = binder.settled_query(query)?;
-            let (plan, fields) = (binder.plan(bound.query)?.into(), bound.fields);
-            match statement {
-                Statement::Query(_) => (Work::Query(plan), Some(fields)),
-                _ => (Work::CopyOut(plan, fields), None),
+impl BoundStatement {
+    pub fn direct(fields: Option<Vec<Field>>) -> BoundStatement {
+        BoundStatement { work: Work::Direct, fields }
+    }
+
+    pub fn query(query: impl Into<Query>, fields: Vec<Field>) -> BoundStatement {
+        BoundStatement { work: Work::Query(query.into()), fields: Some(fields) }
+    }
+}
+
+impl Binder<'_> {
+    pub fn statement(&mut self, statement: &Statement) -> Result<BoundStatement> {
+        Ok(match statement {
+            Statement::Query(query) => {
+                let bound = self.settled_query(query)?;
+                BoundStatement::query(bound.select, bound.fields)
             }
+            Statement::CopyOut(query, _) => {
+                let bound = self.settled_query(query)?;
+                let work = Work::CopyOut(bound.select.into(), bound.fields);
+                BoundStatement { work, fields: None }
+            }
+            Statement::ChangingQuery(query) => {
+                self.changes.are_allowed = true;
+                let bound = self.settled_query(query)?;
+                self.refuse_system_tables()?;
+                // An INSERT may meet no fence.
+                self.footprint.reads_catalog = true;
+                let changes = std::mem::take(&mut self.changes.all);
+                let query = Query::WithChanges(Box::new(bound.select.into()), changes);
+                BoundStatement::query(query, bound.fields)
+            }
+            Statement::Change(change) => {
+                self.changes.are_allowed = true;
+                let (mut change, fields) = self.change(change)?;
+                change.with = std::mem::take(&mut self.changes.all);
+                let fields = if fields.is_empty() { None } else { Some(fields) };
+                BoundStatement { work: Work::Change(change.into()), fields }
+            }
+            Statement::Call(call) => {
+                let (query, fields) = self.procedure_call(call)?;
+                BoundStatement { work: Work::Query(query), fields }
+            }
+            Statement::Do(_) => {
+                self.note_routine(Volatility::Volatile);
+                BoundStatement::direct(None)
+            }
+            Statement::Explain(inner) => match &**inner {
+                Statement::Explained(options, inner) => self.explain(inner, *options)?,
+                _ => self.explain(inner, ExplainOptions::default())?,
+            },
+            _ => {
+                let is_definition = matches!(statement, Statement::Define(..));
+                self.footprint.takes_locks =
+                    is_definition || matches!(statement, Statement::CopyIn(..));
+                self.footprint.reads_catalog = !is_definition;
+                BoundStatement::direct(None)
+            }
+        })
+    }
+
+    fn explain(&mut self, subject: &Statement, options: ExplainOptions) -> Result<BoundStatement> {
+        let work = self.statement(subject)?.work;
+        if !matches!(work, Work::Query(_) | Work::Change(_)) {
+            return Err(Error::unsupported("EXPLAIN of this statement"));
         }
-        Statement::ChangingQuery(query) => {
-            binder.changes.are_allowed = true;
-            let bound = binder.settled_query(query)?;
-            refuse_system_tables(binder)?;
-            // An INSERT may meet no fence.
-            binder.reads_catalog = true;
-            let rows = binder.plan(bound.query)?.into();
-            let plan = Plan::WithChanges(rows, std::mem::take(&mut binder.changes.all));
-            (Work::Query(plan.into()), Some(bound.fields))
+        self.footprint.reads_catalog = true;
+        if options.analyzes {
+            self.refuse_system_tables()?;
+        } else {
+            self.footprint.takes_locks = false;
+            self.footprint.calls_routines = false;
         }
-        Statement::Change(change) => {
-            binder.changes.are_allowed = true;
-            let (mut change, fields) = binder.change(change)?;
-            change.with = std::mem::take(&mut binder.changes.all);
-            (Work::Change(change.into()), Some(fields).filter(|it| !it.is_empty()))
+        let ty = if options.is_json { Type::Json } else { Type::Text };
+        let field = Field::new("QUERY PLAN", Typed::constant("", ty));
+        Ok(BoundStatement::query(Query::Explain(work.into(), options), vec![field]))
+    }
+
+    /// Fails if a plan of rows both changes tables and reads system tables. A transaction may run
+    /// its queries of those again.
+    fn refuse_system_tables(&self) -> Result<()> {
+        if self.footprint.takes_locks && self.footprint.has_system_table {
+            return Err(Error::unsupported("a system table in this statement"));
         }
-        Statement::Call(call) => {
-            let (plan, fields) = binder.procedure_call(call)?;
-            (Work::Query(plan.into()), fields)
-        }
-        Statement::Do(_) => {
-            binder.note_routine(Volatility::Volatile);
-            (Work::Direct, None)
-        }
-        Statement::Explain(inner) => match &**inner {
-            Statement::Explained(options, inner) => explain(binder, inner, *options)?,
-            _ => explain(binder, inner, ExplainOptions::default())?,
-        },
-        _ => {
-            binder.takes_locks = matches!(statement, Statement::Define(..) | Statement::CopyIn(..));
-            binder.reads_catalog = !matches!(statement, Statement::Define(..));
-            (Work::Direct, None)
-        }
-    })
+        Ok(())
+    }
 }
 
 pub fn text_field(name: &str) -> Field {
     Field::new(name, Typed::constant("", Type::Text))
-}
-
-fn explain(
-    binder: &mut Binder,
-    statement: &Statement,
-    options: ExplainOptions,
-) -> Result<(Work, Option<Vec<Field>>)> {
-    let subject = match plan(binder, statement)?.0 {
-        Work::Query(plan) => Subject::Query(plan),
-        Work::Change(change) => Subject::Change(change),
-        _ => return Err(Error::unsupported("EXPLAIN of this statement")),
-    };
-    let ty = if options.is_json { Type::Json } else { Type::Text };
-    binder.reads_catalog = true;
-    let plan = if !options.analyzes {
-        binder.takes_locks = false;
-        binder.calls_routines = false;
-        let explanation = Explanation::new(binder.environment, options, None);
-        let lines = explanation.lines(&subject, &binder.subqueries).into_iter();
-        Plan::Values(lines.map(|line| vec![Expr::Constant(line.into(), ty)]).collect())
-    } else {
-        refuse_system_tables(binder)?;
-        Plan::Analysis(subject, options)
-    };
-    Ok((Work::Query(plan.into()), Some(vec![Field::new("QUERY PLAN", Typed::constant("", ty))])))
-}
-
-/// Fails if a plan of rows both changes tables and reads system tables. A transaction may run its
-/// queries of those again.
-fn refuse_system_tables(binder: &Binder) -> Result<()> {
-    if binder.takes_locks && binder.has_system_table {
-        return Err(Error::unsupported("a system table in this statement"));
-    }
-    Ok(())
 }

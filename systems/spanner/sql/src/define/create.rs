@@ -4,8 +4,9 @@ use spanner_syntax::ast::{self, Alteration, Constraint, Included, UserType};
 use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
-use crate::bind::{Binder, Field};
+use crate::bind::Binder;
 use crate::catalog::{Column, Derivation, Relation, Table};
+use crate::logical::Field;
 use crate::run::{Context, Spool};
 
 /// PostgreSQL's limit, which also counts dropped columns.
@@ -91,7 +92,7 @@ impl Context {
                 binder.catalog.domain_oid(it.value.declared).or(of_elements.map(|oid| oid + 1))
             };
             domains = Vec::from_iter(bound.fields.iter().map(domain));
-            binder.plan(bound.query)
+            Ok(bound.select.into())
         };
         let mut rows = Spool::default();
         if new.has_data {

@@ -7,8 +7,9 @@ use super::decoded;
 use super::inheritance::index_in;
 use super::methods::{check_class, find_class, find_method, set_parameters};
 use crate::activity::{BuildPhase, Progress};
-use crate::bind::{Typed, without_collate};
+use crate::bind::without_collate;
 use crate::catalog::{Index, Key, Method, Relation, Table, Timing, index_prefix};
+use crate::logical::Typed;
 use crate::run::{Context, TablePages, index_bytes};
 use crate::store::{Budget, Entry};
 

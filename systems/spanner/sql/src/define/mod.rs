@@ -35,11 +35,15 @@ use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
 use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
-pub use self::upgrades::OldNodes;
-use crate::bind::{Binder, Rules, check_stored_constant};
+use crate::bind::{Binder, check_stored_constant};
 use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
+use crate::logical::{Query, Rules, Work};
+use crate::plan::{PhysicalPlan, plan};
 use crate::run::{Context, Frame, Operator, RowChange, Spool, TablePages};
+use crate::statistics::Statistics;
 use crate::store::{listing_conflict, refusal_error};
+
+pub use self::upgrades::OldNodes;
 
 /// The classes of the errors that another catalog may not cause.
 const DEFINITION_ERRORS: [&str; 4] = ["0A", "23", "2B", "42"];
@@ -274,7 +278,11 @@ impl Context {
         }
         let bound = bind(&mut binder)?;
         binder.check_parameters()?;
-        binder.relations.iter().try_for_each(|it| self.transaction.check_listed(it.oid()))?;
+        binder
+            .footprint
+            .relations
+            .iter()
+            .try_for_each(|it| self.transaction.check_listed(it.oid()))?;
         Ok(bound)
     }
 
@@ -370,30 +378,32 @@ impl Context {
     }
 
     /// Plans a query inside another statement, and returns its rows.
-    async fn rows_of(
-        &mut self,
-        plan: impl FnOnce(&mut Binder) -> Result<crate::plan::Plan>,
-    ) -> Result<Spool> {
-        let (plan, frame) = self.bind(|binder| {
-            let plan = plan(binder)?;
+    async fn rows_of(&mut self, bind: impl FnOnce(&mut Binder) -> Result<Query>) -> Result<Spool> {
+        let (work, frame) = self.bind(|binder| {
+            let query = bind(binder)?;
             if binder.variables.as_ref().is_some_and(|it| !it.table_slots.is_empty()) {
                 fail!(UNSUPPORTED, "a transition table cannot be used in a definition");
             }
-            let subqueries = std::mem::take(&mut binder.subqueries).into();
+            let PhysicalPlan { work, subqueries, .. } = plan(
+                binder.finish(Work::Query(query)),
+                binder.environment,
+                &Statistics::default(),
+            )?;
             let values = match &self.routines.variables {
                 Some((_, values)) => values.clone(),
                 None => self.frame.parameters.clone(),
             };
             let mut frame =
-                Frame::new(&self.transaction.database, subqueries, binder.slots, values);
+                Frame::new(&self.transaction.database, subqueries, binder.footprint.slots, values);
             frame.is_row_by_row = binder.is_row_by_row();
-            Ok((plan, frame))
+            Ok((work, frame))
         })?;
+        let Work::Query(plan) = work else { unreachable!("A query stays one.") };
         self.routines.variables = None;
         self.frame = frame;
         let command = self.transaction.buffer.begin_command()?;
         self.frame.view = Some(command);
-        let rows = Operator::new(&plan.into()).spool(self).await;
+        let rows = Operator::new(&plan).spool(self).await;
         self.frame.view = None;
         self.transaction.buffer.end_command(command);
         rows

@@ -8,11 +8,11 @@ use spanner_values::{Error, Expr, Result, Row, Value, Volatility, fail};
 
 use super::decoded;
 use super::methods::check_class;
-use crate::bind::Typed;
 use crate::catalog::{
     Column, Datum, ForeignKey, Key, Limit, Method, Partition, PartitionBound, Partitioning,
     Strategy, Table, has_partition_hash,
 };
+use crate::logical::Typed;
 use crate::run::{Context, RowChange, TablePages, pick};
 
 /// PostgreSQL's limit.

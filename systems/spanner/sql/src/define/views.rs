@@ -173,8 +173,9 @@ impl Context {
             let columns = columns_of(&binder.settled_query(&query)?.fields, aliases)?;
             let literals = binder.literals.take().unwrap_or_default();
             let text = literals.freeze(text, &binder.names.stored(), binder.environment)?;
-            let mut uses =
-                Vec::from_iter(binder.relations.iter().map(|it| (it.oid(), it.columns().len())));
+            let mut uses = Vec::from_iter(
+                binder.footprint.relations.iter().map(|it| (it.oid(), it.columns().len())),
+            );
             uses.sort_unstable();
             Ok(View { columns, text, uses, ..View::default() })
         })

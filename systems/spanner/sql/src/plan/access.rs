@@ -6,14 +6,13 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Comparison, Expr, Type};
+use spanner_values::{Comparison, Expr, Styles, Type};
 
 use super::estimate::{ASSUMED_ROWS, array_length};
-use super::implication::is_implied;
-use super::rewrite::{arms, conjuncts, is_volatile, reads_outer, simplify};
-use super::{Planner, RowLock, SortKey, Subquery};
-use crate::bind::{Family, IndexRule};
+use super::{Planner, Subquery};
 use crate::catalog::Table;
+use crate::logical::predicates::{arms, conjuncts, is_volatile, reads_outer, simplify};
+use crate::logical::{Family, IndexRule, RowLock, SortKey, TableSource, is_implied};
 use crate::statistics::{ColumnStatistics, TableStatistics};
 
 /// A table with fewer rows may just be filling, so its statistics choose no index.
@@ -118,7 +117,7 @@ pub struct Wanted<'a> {
 }
 
 impl Planner<'_> {
-    pub(super) fn stored_table(
+    fn with_indexes(
         &mut self,
         table: Arc<Table>,
         rules: Vec<IndexRule>,
@@ -134,7 +133,7 @@ impl Planner<'_> {
         for rule in rules {
             let is_styled = rule.keys.iter().chain(&rule.predicate).any(Expr::has_styled_cast);
             self.depends_on_styles |= is_styled;
-            if self.has_default_styles || !is_styled {
+            if self.environment.styles == Styles::default() || !is_styled {
                 let keys = rule.keys.iter().map(place).collect();
                 let predicate = simplify(rule.predicate.iter().map(place).collect());
                 indexes.push(PlacedIndex { rule: rule.into(), keys, predicate });
@@ -150,7 +149,13 @@ impl Planner<'_> {
         }
     }
 
-    pub(super) fn add_partitions(&mut self, root: &mut StoredTable, family: Arc<Family>) {
+    pub(super) fn stored_table(
+        &mut self,
+        source: TableSource,
+        columns: Range<usize>,
+    ) -> StoredTable {
+        let mut root = self.with_indexes(source.table, source.indexes, columns, source.lock);
+        let Some(family) = source.family else { return root };
         let mut members = Vec::new();
         for member in &family.members {
             let mut rules = member.indexes.clone();
@@ -158,7 +163,7 @@ impl Planner<'_> {
                 rules.push(IndexRule { keys: member.keys.clone(), ..IndexRule::default() });
             }
             let mut table =
-                self.stored_table(member.table.clone(), rules, root.columns.clone(), None);
+                self.with_indexes(member.table.clone(), rules, root.columns.clone(), None);
             if !member.has_layout_of_root() {
                 table.figures = None;
             }
@@ -166,6 +171,7 @@ impl Planner<'_> {
         }
         root.figures = None;
         root.partitions = Some((family, members));
+        root
     }
 }
 

@@ -63,8 +63,8 @@ impl<'a> Constancy<'a> {
                     Method::Hash { side, .. } => exprs.extend(side.keys.iter().chain(&side.values)),
                     Method::Lookup(_) => {}
                     Method::Lateral(captures) => {
-                        self.slots.extend(captures.iter().map(|(slot, _)| slot));
-                        exprs.extend(captures.iter().map(|(_, value)| value));
+                        self.slots.extend(captures.iter().map(|it| it.slot));
+                        exprs.extend(captures.iter().map(|it| &it.value));
                     }
                 }
                 exprs
@@ -80,18 +80,4 @@ impl<'a> Constancy<'a> {
         self.slots.extend(&subquery.slots);
         !subquery.is_correlated || subquery.is_pure || self.holds_for_plan(&subquery.plan)
     }
-}
-
-/// Returns whether some row could make an expression fail. An operation on no column fails for all
-/// rows or for none.
-pub fn may_fail(expr: &Expr) -> bool {
-    let is_safe = match expr {
-        Expr::Subquery(..) | Expr::Record(..) | Expr::Routine(..) => false,
-        Expr::Column(_) | Expr::Compare(..) | Expr::Any(..) | Expr::Distinct(_) => true,
-        Expr::And(_) | Expr::Or(_) | Expr::Not(_) | Expr::IsNull(_) | Expr::Coalesce(_) => true,
-        Expr::Cast(from, to, _) if from.is_stored_as(*to) => true,
-        Expr::Cast(from, to, _) if from.is_string() && to.is_string() => true,
-        _ => expr.columns().is_empty(),
-    };
-    !is_safe || expr.arguments().iter().any(may_fail)
 }

@@ -3,8 +3,8 @@
 use spanner_values::{Comparison, Expr, Value};
 
 use super::access::StoredTable;
-use super::rewrite::bare_column;
 use super::{Plan, Subquery};
+use crate::logical::predicates::bare_column;
 
 /// The assumed number of rows of a table without statistics.
 pub const ASSUMED_ROWS: f64 = 1e4;

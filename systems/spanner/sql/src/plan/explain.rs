@@ -1,26 +1,18 @@
 //! The output of EXPLAIN.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use serde_json::json;
 use spanner_syntax::ast::ExplainOptions;
 use spanner_values::{Deparser, Environment, Expr, Value};
 
-use super::{HashSide, Method, Path, Plan, Scan, Subquery};
-use crate::bind::Change;
+use super::{Change, HashSide, Method, Path, Plan, Scan, Subquery, Work};
 use crate::store::encode_filter;
 
 /// A query of WITH is shown for each reader, which could make the text grow exponentially.
 const MAX_NODES: usize = 10_000;
 
 const MICROS_PER_MILLI: f64 = 1000.0;
-
-/// A statement that can be explained.
-pub enum Subject {
-    Query(Arc<Plan>),
-    Change(Box<Change>),
-}
 
 /// The measurements of a statement's run.
 #[derive(Default)]
@@ -86,10 +78,11 @@ impl<'a> Explanation<'a> {
     }
 
     /// Returns the rows of the output.
-    pub fn lines(mut self, subject: &Subject, subqueries: &[Subquery]) -> Vec<String> {
+    pub fn lines(mut self, subject: &Work, subqueries: &[Subquery]) -> Vec<String> {
         let mut roots = vec![match subject {
-            Subject::Query(plan) => self.node(plan),
-            Subject::Change(change) => self.change(change),
+            Work::Query(plan) | Work::CopyOut(plan, _) => self.node(plan),
+            Work::Change(change) => self.change(change),
+            Work::Direct => unreachable!("The binder refuses to explain it."),
         }];
         roots[0].disk_bytes += self.profile.map_or(0, |it| it.unclaimed_bytes);
         // A subquery can join only earlier ones.

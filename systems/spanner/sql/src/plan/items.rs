@@ -3,21 +3,22 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Comparison, Error, Expr, Result};
+use spanner_values::{Comparison, Expr};
 
 use super::access::{Path, StoredTable, Wanted};
 use super::estimate::{Estimate, Estimator};
-use super::rewrite::{contains, is_within, reads_outer};
-use super::{Plan, SortKey, Subquery};
+use super::{Plan, Subquery};
+use crate::logical::predicates::{contains, is_within, reads_outer};
+use crate::logical::{Capture, SortKey};
 
 /// A set of items, with one bit for each.
 pub type ItemSet = u128;
 
 pub struct Item {
     pub input: Input,
-    pub columns: Vec<Range<usize>>,
+    pub columns: Range<usize>,
     /// The slots that a lateral item reads, and their values.
-    pub captures: Vec<(usize, Expr)>,
+    pub captures: Vec<Capture>,
     /// If it is the right side of a left join, the terms of ON that read other items.
     pub on: Option<Vec<Expr>>,
     /// The terms that read only its own columns.
@@ -34,7 +35,6 @@ pub enum Input {
     Planned(Arc<Plan>),
 }
 
-/// A plan of wide rows.
 pub struct Planned {
     pub plan: Plan,
     pub estimate: Estimate,
@@ -49,7 +49,7 @@ impl Item {
 
     /// Returns the columns that an expression reads.
     pub fn used_columns(&self, used: &[bool]) -> Vec<usize> {
-        self.columns.iter().cloned().flatten().filter(|column| used[*column]).collect()
+        self.columns.clone().filter(|column| used[*column]).collect()
     }
 
     /// Returns each own expression that a term equates with a value of an enclosing query, and that
@@ -102,13 +102,8 @@ pub fn items_of(expr: &Expr, items: &[Item]) -> ItemSet {
     let mut set = 0;
     for column in expr.columns() {
         // A column of no item makes the expression wait forever.
-        let index = items.iter().position(|item| contains(&item.columns, column));
+        let index = items.iter().position(|item| item.columns.contains(&column));
         set |= index.map_or(ItemSet::MAX, |index| 1 << index);
     }
     set
-}
-
-/// Fails if a set cannot hold so many items.
-pub fn check_count(items: usize) -> Result<()> {
-    if items < ItemSet::BITS as usize { Ok(()) } else { Err(Error::unsupported("so many joins")) }
 }

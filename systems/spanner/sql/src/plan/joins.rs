@@ -9,58 +9,41 @@ use spanner_values::{Comparison, Expr, Result};
 use super::access::Path;
 use super::dependence::Constancy;
 use super::estimate::Estimate;
-use super::items::{Input, Item, Planned, check_count, items_of, own_path};
+use super::items::{Input, Item, ItemSet, Planned, items_of, own_path};
 use super::order::{Goal, JoinSearch, Step};
-use super::rewrite::{
-    Part, flatten, implied_equalities, implied_term, is_within, reads_outer, simplify,
-};
-use super::subqueries::has_row_subquery;
-use super::{HashSide, Join, Method, Plan, Planner, Source, Tree};
+use super::{HashSide, Join, Method, Plan, Planner};
+use crate::logical::predicates::{has_row_subquery, implied_equalities, is_within, reads_outer};
+use crate::logical::{FromItem, JoinTree, Query, Source};
 
 impl Planner<'_> {
-    /// Plans a tree whose rows must pass some terms.
-    pub(super) fn tree(
-        &mut self,
-        tree: Tree,
-        mut terms: Vec<Expr>,
-        used: &[bool],
-        goal: &Goal,
-    ) -> Result<Planned> {
-        let parts = flatten(tree, &mut terms);
-        check_count(parts.len())?;
-        if parts.is_empty() {
+    /// Plans a tree that the rules have flattened.
+    pub(super) fn tree(&mut self, tree: JoinTree, used: &[bool], goal: &Goal) -> Result<Planned> {
+        let mut terms = tree.predicates;
+        assert!(tree.items.len() < ItemSet::BITS as usize, "The binder limits the tables.");
+        if tree.items.is_empty() {
             let plan = Plan::Values(vec![Vec::new()]);
             let estimate = Estimate::assumed(&plan);
             return Ok(Planned { plan: plan.filter(terms), estimate, is_ordered: false });
         }
-        let is_alone = parts.len() == 1;
-        self.basis.has_choice |= !is_alone;
-        let mut items = Vec::new();
-        for part in parts {
-            if !is_alone && part.on.is_none() {
-                let columns = part.tree.columns();
-                terms.extend(Vec::from_iter(
-                    terms.iter().filter_map(|it| implied_term(it, &columns)),
-                ));
-            }
-            items.push(self.item(part, &mut terms, is_alone, used)?);
-        }
+        self.basis.has_choice |= tree.items.len() > 1;
+        let items = tree.items.into_iter().map(|item| self.item(item, &terms, used));
+        let items = items.collect::<Result<Vec<_>>>()?;
         let steps = self.order(&items, &mut terms, goal)?;
         let mut items = Vec::from_iter(items.into_iter().map(Some));
         let mut known = Vec::new();
         let mut joined: Option<Planned> = None;
         for step in &steps {
             let item = items[step.item].take().expect("An order has each item once.");
-            let ready = take_within(&mut terms, &[&known[..], &item.columns].concat());
-            let columns = item.columns.clone();
+            known.push(item.columns.clone());
+            let ready = Vec::from_iter(terms.extract_if(.., |term| is_within(term, &known)));
+            let earlier = &known[..known.len() - 1];
             let mut planned = match joined {
                 None => self.first(item, ready, used, goal),
-                Some(left) => self.join(left, &known, item, ready, used, step),
+                Some(left) => self.join(left, earlier, item, ready, used, step),
             };
-            if !known.is_empty() {
+            if !earlier.is_empty() {
                 planned.estimate = step.estimate;
             }
-            known.extend(columns);
             joined = Some(planned);
         }
         let joined = joined.expect("An order has a first item.");
@@ -69,102 +52,61 @@ impl Planner<'_> {
 
     /// Orders the items, and adds the implied terms on which that order relies.
     fn order(&self, items: &[Item], terms: &mut Vec<Expr>, goal: &Goal) -> Result<Vec<Step>> {
-        let search = JoinSearch::new(items, terms, self.subqueries);
+        let search = JoinSearch::new(items, terms, &self.subqueries);
         let steps = search.best_order(goal)?;
         let Some(cost) = search.cost_to_beat(&steps, goal) else { return Ok(steps) };
         let Some(mut implied) = implied_equalities(terms) else { return Ok(steps) };
         implied.retain(|term| items_of(term, items).count_ones() == 2);
         let all_terms = [&terms[..], &implied].concat();
-        let mut search = JoinSearch::new(items, &all_terms, self.subqueries);
+        let mut search = JoinSearch::new(items, &all_terms, &self.subqueries);
         search.has_implied_equalities = true;
         let Some(better) = search.order_below(cost, goal) else { return Ok(steps) };
         *terms = all_terms;
         Ok(better)
     }
 
-    /// Prepares an item, and takes the terms that it can test alone.
-    fn item(
-        &mut self,
-        Part { tree, mut on }: Part,
-        pool: &mut Vec<Expr>,
-        is_alone: bool,
-        used: &[bool],
-    ) -> Result<Item> {
-        let columns = tree.columns();
-        let mut terms = match &mut on {
-            Some(on) => take_within(on, &columns),
-            // A subquery for each row waits for the join, which may leave few rows.
-            None => Vec::from_iter(pool.extract_if(.., |term| {
-                let is_own = is_alone || !term.columns().is_empty();
-                is_own && is_within(term, &columns) && !has_row_subquery(term)
-            })),
+    /// Estimates an item. `pool` has the terms that also read others.
+    fn item(&mut self, item: FromItem, pool: &[Expr], used: &[bool]) -> Result<Item> {
+        let FromItem { source, columns, captures, on, predicates: mut terms } = item;
+        let planned = |it: Planned| (Input::Planned(it.plan.into()), it.estimate);
+        let widened = |narrow, estimate| {
+            (Input::Planned(Plan::Widen(narrow, columns.start, used.len()).into()), estimate)
         };
-        let mut captures = Vec::new();
-        let (input, mut estimate) = match tree {
-            Tree::Leaf { source, columns, captures: own } => {
-                captures = own;
-                self.source(source, columns, &mut terms, used)?
+        let (input, estimate) = match source {
+            Source::Table(source) => {
+                let table = self.stored_table(source, columns.clone());
+                if on.is_none() {
+                    self.add_implied_sets(&table, &mut terms, pool);
+                }
+                let cost = table.cost(&own_path(&table, &terms, &[], &self.subqueries));
+                let rows = table.rows();
+                (Input::Table(table), Estimate { rows, cost })
             }
-            Tree::Outer { is_full: true, pair, terms: condition } => {
-                let planned = self.full_join(*pair, simplify(condition), used)?;
-                (Input::Planned(planned.plan.into()), planned.estimate)
+            Source::Query(Query::Select(select)) => {
+                let Planned { plan, estimate, .. } = self.select(*select)?;
+                widened(plan.into(), estimate)
             }
-            tree => {
-                let planned = self.tree(tree, std::mem::take(&mut terms), used, &Goal::ALL)?;
-                (Input::Planned(planned.plan.into()), planned.estimate)
+            Source::Query(query) => {
+                let plan = self.query(query)?;
+                let estimate = Estimate::assumed(&plan);
+                widened(plan, estimate)
             }
+            Source::Join(tree) => planned(self.tree(tree, used, &Goal::ALL)?),
+            Source::FullJoin { pair, on } => planned(self.full_join(*pair, on, used)?),
         };
         let all_rows = estimate.rows;
-        if let Input::Table(table) = &input {
-            if on.is_none() {
-                self.add_implied_sets(table, &mut terms, pool);
-            }
-            estimate.cost = table.cost(&own_path(table, &terms, &[], self.subqueries));
-        }
         let mut item = Item { input, columns, captures, on, terms, estimate, all_rows };
         item.estimate =
-            estimate.filtered(item.estimator(self.subqueries).share_of_all(&item.terms));
+            estimate.filtered(item.estimator(&self.subqueries).share_of_all(&item.terms));
         Ok(item)
-    }
-
-    /// Prepares a leaf. A query takes the terms that it can test itself.
-    fn source(
-        &mut self,
-        source: Source,
-        columns: Range<usize>,
-        terms: &mut Vec<Expr>,
-        used: &[bool],
-    ) -> Result<(Input, Estimate)> {
-        let offset = columns.start;
-        let (narrow, estimate) = match source {
-            Source::Table { table, indexes, lock, family } => {
-                let mut table = self.stored_table(table, indexes, columns, lock);
-                if let Some(family) = family {
-                    self.add_partitions(&mut table, family);
-                }
-                let rows = table.rows();
-                return Ok((Input::Table(table), Estimate { rows, cost: rows }));
-            }
-            Source::Query(mut query) => {
-                terms.retain(|term| !query.absorb(term, offset));
-                query.prune(&used[offset..]);
-                let (plan, estimate) = self.query(*query)?;
-                (Arc::new(plan), estimate)
-            }
-            Source::Plan(plan) => {
-                let estimate = Estimate::assumed(&plan);
-                (plan, estimate)
-            }
-        };
-        Ok((Input::Planned(Plan::Widen(narrow, offset, used.len()).into()), estimate))
     }
 
     fn first(&mut self, mut item: Item, ready: Vec<Expr>, used: &[bool], goal: &Goal) -> Planned {
         item.terms.extend(ready);
-        let path = item.table().map(|it| own_path(it, &item.terms, &goal.order, self.subqueries));
+        let path = item.table().map(|it| own_path(it, &item.terms, &goal.order, &self.subqueries));
         let late = self.take_late_terms(&mut item.terms, path.as_ref(), item.estimate.rows);
         let estimate = item.estimate.filtered(
-            item.estimator(self.subqueries)
+            item.estimator(&self.subqueries)
                 .share_of_all(late.iter().filter(|term| has_row_subquery(term))),
         );
         let is_ordered = path.as_ref().is_some_and(|it| it.is_ordered);
@@ -176,7 +118,7 @@ impl Planner<'_> {
     /// Plans the rows of an item that pass its own terms.
     fn read(&mut self, item: Item, path: Option<Path>, used: &[bool], goal: &Goal) -> Arc<Plan> {
         let path =
-            path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], self.subqueries)));
+            path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], &self.subqueries)));
         let side = self.probe_side(&item, path.as_ref(), used, goal);
         let direct = match (item.input, path) {
             (Input::Table(table), Some(path)) => {
@@ -211,7 +153,7 @@ impl Planner<'_> {
             Some(on) => (JoinKind::Left, on, ready),
             None => (JoinKind::Inner, ready, Vec::new()),
         };
-        let lookup = item.lookup(&Vec::from_iter(&links), known, self.subqueries);
+        let lookup = item.lookup(&Vec::from_iter(&links), known, &self.subqueries);
         let mut late = self.take_late_terms(&mut after, None, rows);
         if kind == JoinKind::Inner {
             if lookup.is_some() {
@@ -248,8 +190,7 @@ impl Planner<'_> {
                 }
                 let (own, estimate) = (item.columns.clone(), item.estimate);
                 let right = self.read(item, None, used, &Goal::ALL);
-                let mut method =
-                    self.hash_method((&right, estimate), &mut links, [known, &own], used);
+                let mut method = self.hash_method(&right, estimate, &mut links, known, own, used);
                 if let (Method::Hash { side, is_narrowed, .. }, Plan::Scan(scan)) =
                     (&mut method, &*right)
                 {
@@ -265,20 +206,20 @@ impl Planner<'_> {
 
     fn full_join(
         &mut self,
-        pair: [Tree; 2],
+        pair: [JoinTree; 2],
         mut terms: Vec<Expr>,
         used: &[bool],
     ) -> Result<Planned> {
         let [known, own] = [pair[0].columns(), pair[1].columns()];
-        let [left, right] = pair.map(|tree| self.tree(tree, Vec::new(), used, &Goal::ALL));
+        let [left, right] = pair.map(|tree| self.tree(tree, used, &Goal::ALL));
         let (left, right) = (left?, right?);
         let estimate = Estimate {
             rows: left.estimate.rows + right.estimate.rows,
             cost: left.estimate.cost + right.estimate.cost,
         };
         let pair = [Arc::new(left.plan), Arc::new(right.plan)];
-        let method = self.hash_method((&pair[1], right.estimate), &mut terms, [&known, &own], used);
-        let columns = own.into_iter().flatten().filter(|column| used[*column]).collect();
+        let columns = own.clone().filter(|column| used[*column]).collect();
+        let method = self.hash_method(&pair[1], right.estimate, &mut terms, &[known], own, used);
         let condition = Expr::all_of(terms);
         let join = Join { kind: JoinKind::Full, pair, method, columns, condition };
         Ok(Planned { plan: Plan::Join(join.into()), estimate, is_ordered: false })
@@ -287,24 +228,26 @@ impl Planner<'_> {
     /// Returns a hash join, and removes the terms that become its keys.
     fn hash_method(
         &self,
-        (right, estimate): (&Arc<Plan>, Estimate),
+        right: &Arc<Plan>,
+        estimate: Estimate,
         terms: &mut Vec<Expr>,
-        [known, own]: [&[Range<usize>]; 2],
+        known: &[Range<usize>],
+        own: Range<usize>,
         used: &[bool],
     ) -> Method {
-        let (keys, values) = terms.iter().filter_map(|term| key_pair(term, known, own)).unzip();
-        terms.retain(|term| key_pair(term, known, own).is_none());
+        let (keys, values) = terms.iter().filter_map(|term| key_pair(term, known, &own)).unzip();
+        terms.retain(|term| key_pair(term, known, &own).is_none());
         let side = HashSide {
             plan: right.clone(),
             estimate,
             keys,
             values,
             terms: Vec::new(),
-            columns: own.iter().cloned().flatten().filter(|column| used[*column]).collect(),
+            columns: own.filter(|column| used[*column]).collect(),
             width: used.len(),
             is_indexed: false,
         };
-        let mut constancy = Constancy::given(&[], self.subqueries);
+        let mut constancy = Constancy::given(&[], &self.subqueries);
         let is_kept = constancy.holds_for_plan(right)
             && side.keys.iter().all(|key| constancy.holds_for_expr(key));
         Method::Hash { side, is_kept, is_narrowed: false }
@@ -312,7 +255,8 @@ impl Planner<'_> {
 }
 
 /// Returns the right and the left operand of an equality between the two sides of a join.
-fn key_pair(term: &Expr, left: &[Range<usize>], right: &[Range<usize>]) -> Option<(Expr, Expr)> {
+fn key_pair(term: &Expr, left: &[Range<usize>], right: &Range<usize>) -> Option<(Expr, Expr)> {
+    let right = std::slice::from_ref(right);
     let Expr::Compare(Comparison::Equal, pair) = term else { return None };
     let fits = |side: &usize| {
         is_within(&pair[*side], right)
@@ -320,8 +264,4 @@ fn key_pair(term: &Expr, left: &[Range<usize>], right: &[Range<usize>]) -> Optio
             && !is_within(term, right)
     };
     (0..2).find(fits).map(|side| (pair[side].clone(), pair[1 - side].clone()))
-}
-
-fn take_within(terms: &mut Vec<Expr>, columns: &[Range<usize>]) -> Vec<Expr> {
-    terms.extract_if(.., |term| is_within(term, columns)).collect()
 }

@@ -9,10 +9,11 @@ use std::ops::Range;
 
 use spanner_values::{Comparison, Error, Expr, Result};
 
+use super::Subquery;
 use super::estimate::{Estimate, Estimator};
 use super::items::{Item, ItemSet, items_of, own_path};
-use super::rewrite::{contains, equal_columns, implied_term, is_volatile};
-use super::{SortKey, Subquery};
+use crate::logical::SortKey;
+use crate::logical::predicates::{equal_columns, implied_term, is_volatile};
 
 /// With more items, only the smallest one is tried first. The work grows with their cube.
 const MAX_SEARCHED_ITEMS: usize = 10;
@@ -84,7 +85,7 @@ impl<'a> JoinSearch<'a> {
             let on = item.on.iter().flatten();
             // A volatile condition runs for each row of the left side, as it was written.
             let earlier = if on.clone().any(is_volatile) { (1 << index) - 1 } else { 0 };
-            let exprs = on.chain(item.captures.iter().map(|(_, value)| value));
+            let exprs = on.chain(item.captures.iter().map(|it| &it.value));
             exprs.fold(earlier, |set: ItemSet, it| set | items_of(it, items)) & !(1 << index)
         };
         let steady = terms.iter().filter(|term| !is_volatile(term));
@@ -204,7 +205,7 @@ impl<'a> JoinSearch<'a> {
     /// Returns the steps that can follow. They make a cross product only if they must.
     fn next_steps(&self, steps: &[Step]) -> Vec<Step> {
         let joined = set_of(steps);
-        let known = Vec::from_iter(steps.iter().flat_map(|it| self.items[it.item].columns.clone()));
+        let known = Vec::from_iter(steps.iter().map(|it| self.items[it.item].columns.clone()));
         let is_ready = |it: &usize| joined & 1 << it == 0 && self.needs[*it] & !joined == 0;
         let mut ready = Vec::from_iter((0..self.items.len()).filter(is_ready));
         if ready.iter().any(|item| self.is_linked(joined, *item)) {
@@ -292,7 +293,7 @@ impl<'a> JoinSearch<'a> {
                 && let Some(pair) = equal_columns(term)
             {
                 // The columns of the other items that equal one of its own equal each other.
-                let own = pair.into_iter().find(|it| contains(&self.items[index].columns, *it));
+                let own = pair.into_iter().find(|it| self.items[index].columns.contains(it));
                 if equated.contains(&own) {
                     continue;
                 }

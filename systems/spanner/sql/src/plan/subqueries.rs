@@ -7,17 +7,16 @@
 
 use std::sync::Arc;
 
-use spanner_values::{Comparison, Expr, Result};
+use spanner_values::{Comparison, Error, Expr, Result};
 
 use super::access::{Path, StoredTable};
-use super::dependence::{Constancy, may_fail};
+use super::dependence::Constancy;
 use super::estimate::Estimate;
-use super::items::{Input, Item, own_path};
+use super::items::{Input, Item, Planned, own_path};
 use super::order::{Goal, LOOKUP_COST};
-use super::rewrite::{is_volatile, is_within};
-use super::{
-    HashSide, Plan, Planner, Query, Search, SemiJoin, SortKey, Source, Subquery, SubqueryKind, Tree,
-};
+use super::{HashSide, Plan, Planner, Search, SemiJoin, Subquery};
+use crate::logical::predicates::{has_row_subquery, is_volatile, is_within, may_fail};
+use crate::logical::{self, JoinTree, Select, SortKey, Source, SubqueryKind};
 
 /// The cost of a read that needs a call of its own.
 const CALL_COST: f64 = 30.0;
@@ -32,44 +31,40 @@ const MAX_SEMI_JOINS: usize = 4;
 const MIN_KEY_VALUES: f64 = 100.0;
 
 impl Planner<'_> {
-    /// Adds a subquery to the statement, and returns its number.
-    pub fn add_subquery(&mut self, mut subquery: Subquery) -> usize {
-        let mut constancy = Constancy::given(&subquery.slots, self.subqueries);
-        subquery.is_pure = constancy.holds_for_plan(&subquery.plan);
-        self.subqueries.push(subquery);
-        self.subqueries.len() - 1
+    /// Plans the subqueries of a statement under their own numbers.
+    pub(super) fn plan_subqueries(&mut self, all: Vec<logical::Subquery>) -> Result<()> {
+        // The planner's own subqueries come after them, so their places must exist from the start.
+        let empty = || Subquery::set(Plan::Values(Vec::new()), Estimate { rows: 0.0, cost: 0.0 });
+        self.subqueries.resize_with(all.len(), empty);
+        for (number, subquery) in all.into_iter().enumerate() {
+            self.subqueries[number] = self.subquery(subquery)?;
+        }
+        Ok(())
     }
 
-    /// Plans the search for one value in a subquery of IN, if it is the same as a test of all rows.
-    /// `outputs` are converted for the comparison, and `slots` will hold the value.
-    pub fn search(
-        &mut self,
-        query: &Query,
-        outputs: Vec<Expr>,
-        slots: Vec<usize>,
-        captured: &[usize],
-    ) -> Result<Option<Search>> {
-        let is_whole_row = |keys: &Vec<usize>| keys.iter().copied().eq(0..query.shown);
-        // As a term, an output would also be computed for rows that the other terms reject.
-        if outputs.iter().any(may_fail)
-            || !query.is_plain()
-            || !query.distinct.as_ref().is_none_or(is_whole_row)
-        {
-            return Ok(None);
+    fn subquery(&mut self, subquery: logical::Subquery) -> Result<Subquery> {
+        let logical::Subquery { kind, select, slots, is_correlated, .. } = subquery;
+        let mut search = None;
+        if let Some(Select { from, .. }) = subquery.search {
+            let goal = Goal { order: Vec::new(), rows: 1.0 };
+            let Planned { plan, estimate, .. } = self.tree(from.tree, &from.used, &goal)?;
+            let own = Vec::from_iter(subquery.compared.iter().map(|it| it.slot));
+            if Constancy::given(&[&slots[..], &own].concat(), &self.subqueries)
+                .holds_for_plan(&plan)
+            {
+                let mut outputs = select.outputs[..select.shown].iter();
+                let is_nullable = outputs.any(|it| may_be_null(it, &select.from.tree));
+                search = Some(Search { plan: plan.into(), estimate, slots: own, is_nullable });
+            }
         }
-        let is_nullable =
-            query.outputs[..query.shown].iter().any(|it| may_be_null(it, &query.from));
-        let equality = |(output, slot): (Expr, &usize)| {
-            Expr::Compare(Comparison::Equal, [output, Expr::Outer(*slot)].into())
-        };
-        let terms = outputs.into_iter().zip(&slots).map(equality).collect();
-        let from = Tree::Inner(vec![query.from.clone()], terms);
-        let goal = Goal { order: Vec::new(), rows: 1.0 };
-        let planned = self.tree(from, Vec::new(), &query.used, &goal)?;
-        let mut constancy = Constancy::given(&[captured, &slots].concat(), self.subqueries);
-        let is_steady = constancy.holds_for_plan(&planned.plan);
-        let plan = Arc::new(planned.plan);
-        Ok(is_steady.then_some(Search { plan, estimate: planned.estimate, slots, is_nullable }))
+        let Planned { plan, estimate, .. } = self.select(select)?;
+        let plan = Plan::project(plan.into(), subquery.conversions);
+        let is_pure = Constancy::given(&slots, &self.subqueries).holds_for_plan(&plan);
+        // A correlated subquery may run again for each column.
+        if kind == SubqueryKind::Row && is_correlated && !is_pure {
+            return Err(Error::unsupported("a volatile subquery that sets several columns"));
+        }
+        Ok(Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search })
     }
 
     /// Removes the terms that are better tested above a read with this path, which gives about
@@ -133,7 +128,7 @@ impl Planner<'_> {
         let values = Vec::from_iter(pairs.iter().map(|(_, value)| value));
         if let Some(path) = path.filter(|it| it.is_narrower_than(&values)) {
             // One bound leaves a long span, so a key with many values finds the rows sooner.
-            let estimator = item.estimator(self.subqueries);
+            let estimator = item.estimator(&self.subqueries);
             let is_varied = |key| estimator.distinct(key).is_some_and(|it| it >= MIN_KEY_VALUES);
             let is_open = path.equal.is_empty() && path.bounds.len() == 1 && !is_ordered;
             if !is_open || !pairs.iter().any(|(key, _)| is_varied(key)) {
@@ -156,7 +151,7 @@ impl Planner<'_> {
         used: &[bool],
         is_indexed: bool,
     ) -> Option<HashSide> {
-        let is_fixed = |expr: &Expr| Constancy::given(&[], self.subqueries).holds_for_expr(expr);
+        let is_fixed = |expr: &Expr| Constancy::given(&[], &self.subqueries).holds_for_expr(expr);
         let has_subquery = |expr: &Expr| expr.contains(&mut |it| matches!(it, Expr::Subquery(..)));
         pairs.retain(|(key, value)| is_fixed(key) && !has_subquery(key) && !has_subquery(value));
         if pairs.is_empty() {
@@ -164,17 +159,19 @@ impl Planner<'_> {
         }
         let (early, terms): (Vec<Expr>, Vec<Expr>) =
             item.terms.iter().cloned().partition(|term| is_fixed(term) && !may_fail(term));
-        let rows = item.all_rows * item.estimator(self.subqueries).share_of_all(&early);
+        let rows = item.all_rows * item.estimator(&self.subqueries).share_of_all(&early);
         let (plan, cost) = match &item.input {
             Input::Table(table) => {
-                let path = own_path(table, &early, order, self.subqueries);
+                let path = own_path(table, &early, order, &self.subqueries);
                 if table.lock.is_some() || !order.is_empty() && !path.is_ordered {
                     return None;
                 }
                 let cost = table.cost(&path);
                 (Plan::Scan(table.scan(path, early, used)), cost)
             }
-            Input::Planned(plan) if Constancy::given(&[], self.subqueries).holds_for_plan(plan) => {
+            Input::Planned(plan)
+                if Constancy::given(&[], &self.subqueries).holds_for_plan(plan) =>
+            {
                 (Plan::Filter(plan.clone(), Expr::And(early)), item.estimate.cost)
             }
             Input::Planned(_) => return None,
@@ -206,11 +203,12 @@ impl Planner<'_> {
         for term in pool {
             let Expr::Subquery(..) = term else { continue };
             let Some((value, set)) = self.implied_set(term, table) else { continue };
-            let before = table.cost(&own_path(table, terms, &[], self.subqueries));
+            let before = table.cost(&own_path(table, terms, &[], &self.subqueries));
             let set_cost = set.estimate.cost;
-            let array = Expr::Subquery(self.add_subquery(set), Vec::new());
+            let array = Expr::Subquery(self.subqueries.len(), Vec::new());
+            self.subqueries.push(set);
             terms.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
-            let after = table.cost(&own_path(table, terms, &[], self.subqueries));
+            let after = table.cost(&own_path(table, terms, &[], &self.subqueries));
             if (set_cost + after * LOOKUP_COST) * MIN_GAIN > before {
                 terms.pop();
                 self.subqueries.pop();
@@ -230,16 +228,7 @@ impl Planner<'_> {
             let is_own = is_within(value, std::slice::from_ref(&table.columns));
             (is_own && !may_fail(key)).then(|| (key.clone(), value.clone()))
         })?;
-        let set = Subquery {
-            kind: SubqueryKind::Set,
-            plan: Plan::Project(side.plan.clone(), vec![key]).into(),
-            estimate: side.estimate,
-            slots: Vec::new(),
-            is_correlated: false,
-            is_pure: true,
-            search: None,
-        };
-        Some((value, set))
+        Some((value, Subquery::set(Plan::Project(side.plan.clone(), vec![key]), side.estimate)))
     }
 
     /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
@@ -277,9 +266,13 @@ impl Planner<'_> {
     }
 }
 
-/// Returns whether a term has a subquery that depends on the row.
-pub fn has_row_subquery(term: &Expr) -> bool {
-    term.contains(&mut |part| matches!(part, Expr::Subquery(..)) && !part.columns().is_empty())
+impl Subquery {
+    /// Returns the set of the values of a plan that reads nothing outside itself.
+    fn set(plan: Plan, estimate: Estimate) -> Subquery {
+        let kind = SubqueryKind::Set;
+        let (plan, slots) = (plan.into(), Vec::new());
+        Subquery { kind, plan, estimate, slots, is_correlated: false, is_pure: true, search: None }
+    }
 }
 
 /// Returns the probe that has rows exactly if a plan has, unless the counts of its LIMIT forbid.
@@ -300,13 +293,9 @@ fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc
 }
 
 /// Returns whether an output can be NULL, unless it is a NOT NULL column of an inner join.
-fn may_be_null(output: &Expr, from: &Tree) -> bool {
-    match (output, from) {
-        (_, Tree::Inner(items, _)) => items.iter().all(|item| may_be_null(output, item)),
-        (Expr::Column(column), Tree::Leaf { source: Source::Table { table, .. }, columns, .. }) => {
-            let stored = column.checked_sub(columns.start).and_then(|it| table.columns.get(it));
-            stored.is_none_or(|it| !it.is_not_null)
-        }
-        _ => true,
-    }
+fn may_be_null(output: &Expr, tree: &JoinTree) -> bool {
+    let Expr::Column(column) = output else { return true };
+    let Some(item) = tree.items.iter().find(|it| it.columns.contains(column)) else { return true };
+    let (None, Source::Table(source)) = (&item.on, &item.source) else { return true };
+    source.table.columns.get(column - item.columns.start).is_none_or(|it| !it.is_not_null)
 }

@@ -9,11 +9,12 @@ use spanner_syntax::{Heading, Returned, parse_procedural, parse_sql_body};
 use spanner_values::{Error, Result, Type, fail};
 
 use super::plans::NestedPlan;
-use crate::bind::{Binder, Typed};
+use crate::bind::Binder;
 use crate::catalog::{
     Catalog, Declared, Derivation, Element, Language, Namespace, Object, PG_CATALOG, Routine,
     TRIGGER_TYPE, Table,
 };
+use crate::logical::Typed;
 use crate::run::Context;
 use crate::store::Budget;
 

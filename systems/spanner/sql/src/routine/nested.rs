@@ -9,9 +9,8 @@ use spanner_values::{Error, Result, Row, code, fail};
 use super::CALL_LEVELS;
 use super::activation::TransitionTable;
 use super::plans::NestedPlan;
-use crate::bind::Work;
 use crate::catalog::{Catalog, Relation, RowType};
-use crate::plan::Plan;
+use crate::plan::{Plan, Work};
 use crate::run::{Context, Frame, Operator};
 use crate::store::Budget;
 
@@ -75,36 +74,40 @@ impl Context {
         let plan = self.current_nested_plan(planner).await?;
         if let Some(oid) = self.routines.rewritten
             && (matches!(nested.statement, Statement::Define(..))
-                || plan.relations.iter().any(|it| self.is_in_family(oid, it)))
+                || plan.footprint.relations.iter().any(|it| self.is_in_family(oid, it)))
         {
             return Err(Error::unsupported("this statement while ALTER TABLE rewrites a table"));
         }
-        if plan.takes_locks {
+        if plan.footprint.takes_locks {
             self.begin_nested_write().await?;
         }
         let database = &self.transaction.database;
-        let mut frame =
-            Frame::new(database, plan.subqueries.clone(), plan.slots, nested.parameters);
+        let mut frame = Frame::new(
+            database,
+            plan.physical.subqueries.clone(),
+            plan.footprint.slots,
+            nested.parameters,
+        );
         frame.is_row_by_row = plan.is_row_by_row;
-        frame.calls_volatile_routine = plan.calls_volatile_routine;
+        frame.calls_volatile_routine = plan.footprint.calls_volatile_routine;
         for (slot, number) in &plan.table_slots {
             frame.give_rows(*slot, nested.tables[*number].rows.to_vec())?;
         }
-        if plan.has_system_table && plan.reads_catalog {
+        if plan.footprint.has_system_table && plan.footprint.reads_catalog {
             frame.listed = Some(self.list_for_routine().await?);
         }
-        for relation in &plan.relations {
+        for relation in &plan.footprint.relations {
             self.transaction.check_listed(relation.oid())?;
             self.transaction.note_use(relation);
         }
-        let begins_command = plan.calls_routines && !self.routines.is_stable;
+        let begins_command = plan.footprint.calls_routines && !self.routines.is_stable;
         frame.view = self.frame.view;
         if begins_command {
             frame.view = Some(self.transaction.buffer.begin_command()?);
         }
         self.routines.descend(CALL_LEVELS + plan.depth)?;
         let in_use = self.routines.in_use.len();
-        self.routines.in_use.extend_from_slice(&plan.relations);
+        self.routines.in_use.extend_from_slice(&plan.footprint.relations);
         let view = frame.view;
         let outer = std::mem::replace(&mut self.frame, frame);
 
@@ -134,8 +137,8 @@ impl Context {
     /// Lets a query compute its rows later. One that only advances sequences reads its tables now,
     /// so that the routine may still change their definitions, as in earlier releases.
     async fn leave_rows(&mut self, rows: &mut Operator, plan: &NestedPlan) -> Result<()> {
-        if plan.takes_locks || plan.is_row_by_row {
-            return self.suspend(&plan.relations).await;
+        if plan.footprint.takes_locks || plan.is_row_by_row {
+            return self.suspend(&plan.footprint.relations).await;
         }
         rows.complete_input(self).await?;
         self.suspend(&[]).await
@@ -225,10 +228,10 @@ impl Context {
         let catalog = self.transaction.snapshot.catalog.clone();
         let transaction = &mut self.transaction;
         match &plan {
-            Ok(plan) if plan.has_system_table => {
+            Ok(plan) if plan.footprint.has_system_table => {
                 Box::pin(transaction.refresh(Timestamp::default())).await?
             }
-            Ok(plan) if plan.reads_catalog => Box::pin(transaction.revalidate()).await?,
+            Ok(plan) if plan.footprint.reads_catalog => Box::pin(transaction.revalidate()).await?,
             Err(error) if error.code.starts_with("42") => {
                 transaction.leave_outdated_snapshot_boxed().await?;
                 Box::pin(transaction.revalidate()).await?
@@ -256,7 +259,7 @@ impl Context {
         plan: &NestedPlan,
         wanted: Wanted,
     ) -> Result<(usize, Vec<Row>)> {
-        match (&plan.work, wanted) {
+        match (&plan.physical.work, wanted) {
             (Work::Query(query), Wanted::Rows(_) | Wanted::Fetched) => {
                 let most = if let Wanted::Rows(most) = wanted { most } else { usize::MAX };
                 let rows = Operator::new(query).collect(self, most).await?;
@@ -324,13 +327,15 @@ fn later_rows<'a>(
     wanted: Wanted,
 ) -> Option<&'a Arc<Plan>> {
     let (Statement::Query(_), Work::Query(query), Wanted::Fetched) =
-        (statement, &plan.work, wanted)
+        (statement, &plan.physical.work, wanted)
     else {
         return None;
     };
-    let ends_without_tables = matches!(**query, Plan::Project(..)) && plan.subqueries.is_empty();
-    let has_effects =
-        plan.takes_locks || plan.is_row_by_row || plan.advances_sequence && ends_without_tables;
+    let ends_without_tables =
+        matches!(**query, Plan::Project(..)) && plan.physical.subqueries.is_empty();
+    let has_effects = plan.footprint.takes_locks
+        || plan.is_row_by_row
+        || plan.advances_sequence && ends_without_tables;
     has_effects.then_some(query)
 }
 

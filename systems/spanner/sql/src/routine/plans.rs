@@ -3,46 +3,38 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::program::FragmentId;
-use spanner_syntax::ast::{Body, Definition, Statement};
+use spanner_syntax::ast::{Definition, Statement};
 use spanner_values::{Error, Expr, Result, Styles};
 
 use super::activation::Activation;
-use crate::bind::{Binder, Field, Typed, Variables, Work, plan};
-use crate::catalog::{Declared, Namespace, Relation, RowType};
+use crate::bind::{Binder, BoundStatement, Variables};
+use crate::catalog::{Declared, Namespace, RowType};
 use crate::database::lock;
-use crate::plan::Subquery;
+use crate::logical::{Field, Footprint, JoinTree, LogicalPlan, Query, Typed, Work};
+use crate::plan::{PhysicalPlan, plan};
 use crate::run::Context;
-use crate::statistics::PlanBasis;
 
 pub struct NestedPlan {
     pub names: Arc<Namespace>,
     styles: Styles,
     /// The time zone and the time in which its literals were read, if they depend on those.
     literal_context: Option<(String, i64)>,
-    basis: PlanBasis,
     /// The types that it expects of the variables that it reads.
     expected: Vec<(usize, Declared)>,
-    pub work: Work,
+    pub physical: PhysicalPlan,
+    pub footprint: Footprint,
     /// Its expression, if it is a query of one value that reads nothing.
     pub value: Option<Expr>,
     /// The type of its rows, if it returns any.
     pub row_type: Option<Arc<RowType>>,
-    pub relations: Vec<Relation>,
-    pub subqueries: Arc<[Subquery]>,
-    pub slots: usize,
     /// The slots of the frame that hold transition tables, with the numbers of those.
     pub table_slots: Vec<(usize, usize)>,
     /// The names that its query sees, if it is CREATE TABLE AS, which is planned when it runs.
     pub variables: Option<Variables>,
     pub depth: usize,
-    pub reads_catalog: bool,
-    pub has_system_table: bool,
     pub has_collated_record: bool,
-    pub takes_locks: bool,
     pub is_row_by_row: bool,
     pub advances_sequence: bool,
-    pub calls_routines: bool,
-    pub calls_volatile_routine: bool,
 }
 
 impl Context {
@@ -79,13 +71,16 @@ impl Context {
         let environment = &self.environment;
         let spread = variables.spread_rows(statement);
         let mut binder = Binder::new(&names, environment);
-        binder.basis = PlanBasis::new(&self.transaction.database.statistics);
         binder.set_variables(variables);
-        let (work, fields, value) = bind(&mut binder, spread.as_ref().unwrap_or(statement))?;
+        let BoundStatement { work, fields } =
+            binder.statement(spread.as_ref().unwrap_or(statement))?;
         binder.check_reads()?;
         binder.check_result_collations(fields.as_deref().unwrap_or_default())?;
         binder.check_parameters()?;
-        binder.basis.confirm();
+        let logical = binder.finish(work);
+        let value =
+            if binder.footprint.reads_catalog { None } else { only_value(statement, &logical) };
+        let physical = plan(logical, environment, &self.transaction.database.statistics)?;
         let mut variables = binder.variables.take().unwrap_or_default();
         let has_query = matches!(statement, Statement::Define(_, it)
             if matches!(**it, Definition::CreateTableAs { .. } | Definition::CreateTableFrom(_)));
@@ -103,9 +98,9 @@ impl Context {
         Ok(Arc::new(NestedPlan {
             names: names.clone(),
             styles: environment.styles,
-            literal_context: binder.is_transient.then_some(context),
+            literal_context: (binder.is_transient || physical.depends_on_styles).then_some(context),
             expected: variables.used.iter().map(|it| (*it, variables.types[*it].clone())).collect(),
-            work,
+            physical,
             value,
             row_type: fields.map(|it| RowType::new(it.into_iter().map(column))),
             table_slots: variables.table_slots.clone(),
@@ -113,16 +108,8 @@ impl Context {
             depth: binder.plan_depth(),
             is_row_by_row: binder.is_row_by_row(),
             advances_sequence: binder.sequence_calls.advances(),
-            slots: binder.slots,
-            reads_catalog: binder.reads_catalog,
-            has_system_table: binder.has_system_table,
             has_collated_record: binder.has_collated_record,
-            takes_locks: binder.takes_locks,
-            calls_routines: binder.calls_routines,
-            calls_volatile_routine: binder.calls_volatile_routine,
-            basis: binder.basis,
-            relations: binder.relations,
-            subqueries: binder.subqueries.into(),
+            footprint: binder.footprint,
         }))
     }
 
@@ -136,33 +123,17 @@ impl Context {
             && plan.styles == own.styles
             && plan.literal_context.as_ref().is_none_or(has_context)
             && plan.expected.iter().all(|(slot, ty)| activation.types[*slot] == *ty)
-            && plan.basis.confirm()
+            && plan.physical.basis.confirm()
     }
 }
 
-/// Returns the work of a statement, its fields, and its value if an expression alone gives that.
-fn bind(
-    binder: &mut Binder,
-    statement: &Statement,
-) -> Result<(Work, Option<Vec<Field>>, Option<Expr>)> {
-    if let Statement::Query(query) = statement
-        && let Body::Select(select) = &query.body
-        && select.from.is_empty()
-        && select.filter.is_none()
-        && query.with.is_empty()
-        && query.limit.is_none()
-        && query.offset.is_none()
-    {
-        let bound = binder.settled_query(query)?;
-        let query = &bound.query;
-        let is_plain =
-            query.grouping.is_none() && query.windows.is_empty() && query.sets.is_empty();
-        let reads_nothing = binder.subqueries.is_empty() && !binder.reads_catalog;
-        let value = match &query.outputs[..] {
-            [only] if is_plain && reads_nothing => Some(only.clone()),
-            _ => None,
-        };
-        return Ok((Work::Query(binder.plan(bound.query)?.into()), Some(bound.fields), value));
-    }
-    plan(binder, statement).map(|(work, fields)| (work, fields, None))
+/// Returns the expression of a query, if that alone gives its result.
+fn only_value(statement: &Statement, plan: &LogicalPlan) -> Option<Expr> {
+    let (Statement::Query(_), Work::Query(Query::Select(select))) = (statement, &plan.work) else {
+        return None;
+    };
+    let [only] = &select.outputs[..] else { return None };
+    let JoinTree { items, predicates } = &select.from.tree;
+    let reads_nothing = items.is_empty() && plan.subqueries.is_empty() && plan.common.is_empty();
+    (reads_nothing && predicates.is_empty() && select.is_plain()).then(|| only.clone())
 }

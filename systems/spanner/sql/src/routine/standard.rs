@@ -11,7 +11,7 @@ use spanner_syntax::parse_sql_body;
 use spanner_values::{Environment, Error, Result};
 
 use super::instance::heading;
-use crate::bind::{Analysis, Binder, Literals, Variables, plan};
+use crate::bind::{Analysis, Binder, Literals, Variables};
 use crate::catalog::{Namespace, Object, SUPERUSER};
 
 /// Binds the body of a routine, and returns the objects and the columns that its names mean.
@@ -47,7 +47,7 @@ pub fn analyze_body(
             widths: routine.widths.clone(),
             ..Variables::default()
         });
-        plan(&mut binder, statement)?;
+        binder.statement(statement)?;
         literals = binder.literals.unwrap_or_default();
         columns.extend(binder.read_columns);
     }

@@ -8,9 +8,8 @@ use super::activation::Activation;
 use super::nested::Wanted;
 use super::queries::{is_change, with_context};
 use crate::Task;
-use crate::bind::Work;
 use crate::catalog::{Declared, RowType};
-use crate::plan::Plan;
+use crate::plan::{Plan, Work};
 use crate::run::Context;
 
 /// How a statement ends.
@@ -293,7 +292,7 @@ impl Context {
     ) -> Result<()> {
         let plan = self.fragment_plan(activation, id)?;
         let mut targets = Vec::new();
-        if let Work::Query(plan) = &plan.work
+        if let Work::Query(plan) = &plan.physical.work
             && let [input] = plan.inputs()
             && let Plan::Values(rows) = &**input
             && let Expr::Routine(call, arguments) = &rows[0][0]

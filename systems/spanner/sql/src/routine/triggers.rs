@@ -13,8 +13,8 @@ use spanner_values::{Expr, Record, Result, Row, Type, Value, error};
 use super::activation::{Activation, TransitionTable};
 use super::instance::Variant;
 use crate::Task;
-use crate::bind::{Rules, Typed};
 use crate::catalog::{Object, Relation, RowType, Table, Trigger};
+use crate::logical::{Rules, Typed};
 use crate::run::{Context, RowChange};
 
 /// The operation of a statement on a table.

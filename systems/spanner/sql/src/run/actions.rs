@@ -13,8 +13,8 @@ use super::foreign::{Departures, Phase, pick};
 use super::large_change::Effects;
 use super::writer::{Rows, Writer};
 use super::{Context, Spool};
-use crate::bind::{Action, Rules};
 use crate::catalog::{ForeignKey, Relation, Table};
+use crate::logical::{Action, Rules};
 
 /// The changed rows of a parent.
 pub(super) enum Parents<'a> {

@@ -16,8 +16,8 @@ use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
 use super::{Context, TablePages, duplicate_error};
 use crate::activity::{IndexBuild, Progress};
-use crate::bind::Rules;
 use crate::catalog::{Table, index_prefix};
+use crate::logical::Rules;
 use crate::store::{
     Access, Cursor, Entry, Isolation, Locked, PAGE_ROWS, Transaction, prefix_span, refusal_error,
 };

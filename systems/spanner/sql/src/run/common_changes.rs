@@ -16,8 +16,9 @@ use spanner_values::{Error, Result, Row};
 
 use super::writer::{Batch, Writer};
 use super::{Context, Operator, Spool};
-use crate::bind::{Action, Change, CommonChange};
 use crate::catalog::Table;
+use crate::logical::Action;
+use crate::plan::{Change, CommonChange};
 
 /// The changes that the parts of a statement have computed so far.
 #[derive(Default)]

@@ -13,7 +13,7 @@ use spanner_values::{Result, Row};
 use super::backfill::{LEAST_STAGED_BYTES, index_bytes};
 use super::{Context, TablePages, duplicate_error};
 use crate::activity::{BuildPhase, Progress};
-use crate::bind::Rules;
+use crate::logical::Rules;
 use crate::store::{Access, Entry, Found, Mode, Transaction, prefix_span, row_bytes};
 
 /// The rows of a table at one time.

@@ -11,8 +11,9 @@ use super::Context;
 use super::rows::is_row_key;
 use super::spill::KeySet;
 use super::writer::Writer;
-use crate::bind::{Change, Conflict, no_arbiter};
-use crate::plan::{conjuncts, is_implied};
+use crate::logical::predicates::conjuncts;
+use crate::logical::{Conflict, is_implied, no_arbiter};
+use crate::plan::Change;
 use crate::store::{Access, Entry, Mode};
 
 /// The keys that the rows of a statement have taken in the arbiters, also inside its WITH.

@@ -4,12 +4,12 @@ use spanner_syntax::ast::ExplainOptions;
 use spanner_values::Result;
 
 use super::{Context, Operator};
-use crate::plan::{Explanation, Plan, Profile, Subject};
+use crate::plan::{Explanation, Plan, Profile, Work};
 
 impl Operator {
     pub(super) async fn analyze(
         &mut self,
-        subject: &Subject,
+        subject: &Work,
         options: ExplainOptions,
         context: &mut Context,
     ) -> Result<()> {
@@ -19,11 +19,12 @@ impl Operator {
         profile.claimed_bytes = written;
         let began = context.clock();
         match subject {
-            Subject::Query(plan) => {
+            Work::Query(plan) | Work::CopyOut(plan, _) => {
                 let mut source = Operator::new(plan);
                 while !source.next(context, usize::MAX).await?.is_empty() {}
             }
-            Subject::Change(change) => drop(Box::pin(context.change(change, false)).await?),
+            Work::Change(change) => drop(Box::pin(context.change(change, false)).await?),
+            Work::Direct => {}
         }
         let mut profile = context.frame.kept.profile.take().unwrap_or_default();
         profile.micros = context.micros_since(began);

@@ -16,9 +16,10 @@ use super::rows::is_row_key;
 use super::spill::Stream;
 use super::writer::{Batch, Rows, Writer};
 use super::{Context, Operator, RowChange, Spool};
-use crate::bind::{Binder, Family};
+use crate::bind::Binder;
 use crate::catalog::{ForeignKey, Relation, Table, index_prefix};
-use crate::plan::{Plan, Query, RowLock, Tree};
+use crate::logical::{Family, FromClause, FromItem, RowLock};
+use crate::plan::{Plan, plan_rows};
 use crate::store::{Access, Mode, concurrent_update, key_lock};
 
 /// The step of a foreign key after a change of its parent.
@@ -345,11 +346,8 @@ impl Context {
             false,
             Some(lock),
         )?;
-        let tree = Tree::Inner(
-            vec![Tree::Leaf { source, columns: 0..width, captures: Vec::new() }],
-            terms,
-        );
-        let plan = Query::plan_rows(tree, &vec![true; width])?.into();
+        let from = FromClause::new(vec![FromItem::new(source, 0..width)], terms, vec![true; width]);
+        let plan = plan_rows(from, &self.environment)?;
         Ok(self.latest_rows(&plan).await?.into_stream())
     }
 

@@ -8,7 +8,7 @@ use spanner_values::{Environment, Error, Evaluator, Numeric, Result, Row, Stop, 
 
 use super::Context;
 use super::spill::{Spool, compare};
-use crate::plan::Window;
+use crate::logical::Window;
 
 const INVALID_FRAME_SIZE: &str = "22013";
 

@@ -6,7 +6,7 @@ use super::group_overflow::Overflow;
 use super::groups::{Groups, key_in_set};
 use super::summary::Summaries;
 use super::{Context, Operator, bare_values};
-use crate::plan::Grouping;
+use crate::logical::Grouping;
 
 impl Operator {
     pub(super) async fn group(

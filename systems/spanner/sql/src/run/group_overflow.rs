@@ -13,7 +13,7 @@ use spanner_values::{Result, Row, Value};
 use super::Context;
 use super::groups::{AggregateState, Group, Groups, key_in_set, merge_summary};
 use super::spill::{Sorter, Stream, prefixed};
-use crate::plan::{Aggregate, Grouping, SortKey};
+use crate::logical::{Aggregate, Grouping, SortKey};
 use crate::store::row_bytes;
 
 /// An entry begins with the number of a set and a key, which make its *head*, and then its kind.

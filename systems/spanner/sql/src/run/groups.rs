@@ -9,7 +9,7 @@ use spanner_values::{Accumulator, Result, Row, Value, error};
 use super::record_keys::RecordKeys;
 use super::spill::{check_sorted, compare};
 use super::{Context, bare_values};
-use crate::plan::{Aggregate, Grouping, GroupingSet};
+use crate::logical::{Aggregate, Grouping, GroupingSet};
 use crate::store::{KeyMap, KeyValues, row_bytes};
 
 /// The memory of a group besides its values, and of each of its aggregates.

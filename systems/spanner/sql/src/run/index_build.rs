@@ -10,7 +10,7 @@ use spanner_values::{Result, Value};
 use super::Context;
 use super::backfill::MOST_BUFFERED_BYTES;
 use crate::INDEX_PREFIX_BYTES;
-use crate::bind::Rules;
+use crate::logical::Rules;
 use crate::store::{Entry, PAGE_ROWS};
 
 /// The entries that are sorted without a pause.

@@ -11,7 +11,9 @@ use super::kept::Table;
 use super::merge_join::MergeJoin;
 use super::scan::{Lookups, is_data_error};
 use super::{Context, Operator, bare_values};
-use crate::plan::{HashSide, Join, MAX_NARROWING_ROWS, Method, Plan, conjuncts};
+use crate::logical::Capture;
+use crate::logical::predicates::conjuncts;
+use crate::plan::{HashSide, Join, MAX_NARROWING_ROWS, Method, Plan};
 use crate::store::PAGE_ROWS;
 
 /// The least size of the first page of a lookup under a LIMIT, and the factor for each further one.
@@ -349,8 +351,8 @@ impl JoinState {
                 }))
             }
             (Method::Lateral(captures), _) => {
-                for (slot, expr) in captures {
-                    let mut values = context.evaluate(std::slice::from_ref(expr), left).await?;
+                for Capture { slot, value } in captures {
+                    let mut values = context.evaluate(std::slice::from_ref(value), left).await?;
                     context.frame.slots[*slot] = values.remove(0);
                 }
                 let mark = context.memory_mark();

@@ -13,7 +13,8 @@ use spanner_values::{Error, Result, Row, Value, fail};
 use super::{Context, Operator};
 use crate::Task;
 use crate::catalog::Relation;
-use crate::plan::{Conditions, LockedTable, Locking, Plan, RowLock};
+use crate::logical::{Conditions, LockedTable, Locking, RowLock};
+use crate::plan::Plan;
 use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
@@ -312,12 +313,11 @@ impl Context {
                     }
                     self.passes(terms, row).await
                 }
-                Conditions::Left(left, terms, right_columns) => {
-                    let passes = self.passes_again(left, row).await?;
-                    if passes && !self.passes(terms, row).await? {
-                        right_columns.iter().for_each(|it| row[it.clone()].fill(Value::Null));
+                Conditions::Left(terms, right_columns) => {
+                    if !self.passes(terms, row).await? {
+                        row[right_columns.clone()].fill(Value::Null);
                     }
-                    Ok(passes)
+                    Ok(true)
                 }
             }
         })

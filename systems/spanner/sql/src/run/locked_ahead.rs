@@ -13,7 +13,8 @@ use spanner_values::{Result, Row};
 use super::lock::row_keys;
 use super::{Context, Frame, Operator};
 use crate::catalog::Table;
-use crate::plan::{Locking, Plan, RowLock};
+use crate::logical::{Locking, RowLock};
+use crate::plan::Plan;
 use crate::store::{Access, Budget, LockEra, Locked, concurrent_update, row_is_locked};
 
 /// About the memory that a key takes beside its bytes.

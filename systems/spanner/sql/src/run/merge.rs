@@ -14,7 +14,7 @@ use spanner_values::{Result, Row, Value, error};
 use super::spill::KeySet;
 use super::writer::Writer;
 use super::{Context, Operator};
-use crate::bind::{Action, Merge};
+use crate::logical::{Action, Merge};
 use crate::plan::Plan;
 use crate::store::{concurrent_update, key_lock};
 

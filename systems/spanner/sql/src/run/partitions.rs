@@ -15,8 +15,8 @@ use spanner_values::{Comparison, Deparser, Error, Result, Row, Value, error};
 use super::Context;
 use super::rows::pure;
 use super::scan::is_data_error;
-use crate::bind::{Family, Member, Rules};
 use crate::catalog::{Limit, PartitionBound, Relation, Strategy, Table, index_prefix};
+use crate::logical::{Family, Member, Rules};
 use crate::plan::{Bound, Partitions, Path};
 use crate::store::{Access, Mode, key_lock, refusal_error};
 

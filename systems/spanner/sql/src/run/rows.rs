@@ -13,8 +13,8 @@ use spanner_values::{
 };
 
 use super::Context;
-use crate::bind::{IndexRule, Rules};
 use crate::catalog::index_prefix;
+use crate::logical::{IndexRule, Rules};
 use crate::store::{Access, Cursor, Found, Mode, key_lock, prefix_span, removal_lock};
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.

@@ -5,7 +5,8 @@ use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
 use super::operator::limit_and_offset;
 use super::spill::{Sorter, compare};
 use super::{Context, Operator};
-use crate::plan::{Plan, SortKey};
+use crate::logical::SortKey;
+use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
 
 impl Operator {

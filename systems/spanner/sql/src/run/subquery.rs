@@ -7,7 +7,8 @@ use spanner_values::{Result, Row, Value, fail};
 
 use super::value_set::{Collected, has_row};
 use super::{Context, Operator};
-use crate::plan::{Subquery, SubqueryKind};
+use crate::logical::SubqueryKind;
+use crate::plan::Subquery;
 
 /// The results of one subquery are forgotten when they exceed this part of a statement's memory.
 const RESULTS_DIVISOR: usize = 64;
@@ -85,7 +86,7 @@ impl Context {
     async fn subquery_rows(&mut self, subquery: &Subquery) -> Result<Vec<Row>> {
         let most = match subquery.kind {
             SubqueryKind::Exists => 1,
-            SubqueryKind::Scalar => 2,
+            SubqueryKind::Scalar | SubqueryKind::Row => 2,
             _ => usize::MAX,
         };
         Operator::new(&subquery.plan).collect(self, most).await
@@ -111,10 +112,10 @@ fn result(kind: SubqueryKind, rows: Vec<Row>, wanted: &[Value]) -> Result<Value>
     let mut column = rows.iter().map(|row| row[0].clone());
     Ok(match kind {
         SubqueryKind::Exists => (!rows.is_empty()).into(),
-        SubqueryKind::Scalar if rows.len() > 1 => {
+        SubqueryKind::Scalar | SubqueryKind::Row if rows.len() > 1 => {
             fail!(CARDINALITY, "more than one row returned by a subquery used as an expression")
         }
-        SubqueryKind::Scalar => column.next().into(),
+        SubqueryKind::Scalar | SubqueryKind::Row => column.next().into(),
         SubqueryKind::Array => Vec::from_iter(column).into(),
         SubqueryKind::Set => Vec::from_iter(BTreeSet::from_iter(column)).into(),
         SubqueryKind::HasRow => {

@@ -8,7 +8,8 @@ use bytes::Bytes;
 use spanner_values::{Expr, Result, Row, Type};
 
 use super::{Context, Operator};
-use crate::plan::{Grouping, Plan, Scan};
+use crate::logical::Grouping;
+use crate::plan::{Plan, Scan};
 use crate::store::{Cursor, Measure, PAGE_ROWS, decode_summary, encode_summary};
 
 /// Whether the replicas summarize the input of a grouping. They begin after the first page, so a

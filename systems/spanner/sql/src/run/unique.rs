@@ -17,8 +17,8 @@ use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Result, Row, Value};
 
 use super::{Context, RowChange, duplicate_error};
-use crate::bind::Rules;
 use crate::catalog::index_prefix;
+use crate::logical::Rules;
 use crate::store::{Access, Cursor, Entry, Mode, prefix_span};
 
 /// The entries that one read asks for. Two are a violation.

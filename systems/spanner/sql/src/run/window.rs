@@ -8,7 +8,7 @@ use spanner_values::{Accumulator, AggregateKind, Body, Error, Result, Type, Valu
 use super::frames::{Partition, check_offsets};
 use super::spill::{Sorter, prefixed};
 use super::{Context, Operator};
-use crate::plan::Window;
+use crate::logical::Window;
 
 const INVALID_NTILE: &str = "22014";
 const INVALID_NTH_VALUE: &str = "22016";

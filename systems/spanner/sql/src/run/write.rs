@@ -11,7 +11,8 @@ use super::large_change::{Effects, may_repeat_rows};
 use super::spill::KeySet;
 use super::writer::Writer;
 use super::{Context, Operator, Spool};
-use crate::bind::{Action, Change, Conflict};
+use crate::logical::{Action, Conflict};
+use crate::plan::Change;
 use crate::store::Mode;
 
 impl Context {

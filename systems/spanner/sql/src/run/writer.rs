@@ -16,7 +16,7 @@ use spanner_values::{Expr, Result, Row, Value};
 use super::large_change::{Effects, Spilled};
 use super::rows::generate;
 use super::{Context, RowChange};
-use crate::bind::{Action, Family, Member, Rules};
+use crate::logical::{Action, Family, Member, Rules};
 use crate::routine::{Event, Firing};
 
 const INSERT: Event = Event { operation: Operation::Insert, columns: &[] };

@@ -12,13 +12,13 @@ use super::source::{Source, parse_with_sources};
 use super::{Session, check_count};
 use crate::Column;
 use crate::bind::{
-    Binder, DeclaredParameters, Field, MatrixCalls, SecondUse, TypeCall, Work, plan, text_field,
+    Binder, BoundStatement, DeclaredParameters, MatrixCalls, SecondUse, TypeCall, text_field,
 };
 use crate::catalog::{Catalog, Namespace, Relation, Scope};
 use crate::database::lock;
-use crate::plan::Subquery;
+use crate::logical::{Field, Footprint};
+use crate::plan::{PhysicalPlan, Work, plan};
 use crate::run::Context;
-use crate::statistics::PlanBasis;
 use crate::store::Budget;
 
 /// The greatest length in bytes of a prepared text whose plan the sessions of a node share.
@@ -55,9 +55,8 @@ pub struct Described {
 
 pub struct Compiled {
     pub catalog: Arc<Catalog>,
-    pub relations: Vec<Relation>,
-    pub reads_catalog: bool,
-    pub has_system_table: bool,
+    pub footprint: Footprint,
+    pub plan: PhysicalPlan,
     scope: Scope,
     styles: Styles,
     /// Whether it names an enum or a label, whose changes no fence may show.
@@ -66,20 +65,13 @@ pub struct Compiled {
     pub has_unfenced_call: bool,
     /// The context in which its literals were read, if they depend on it.
     literal_context: Option<LiteralContext>,
-    pub takes_locks: bool,
     pub needs_literals: bool,
     pub is_row_by_row: bool,
-    pub calls_routines: bool,
-    pub calls_volatile_routine: bool,
-    pub subqueries: Arc<[Subquery]>,
-    pub slots: usize,
-    basis: PlanBasis,
     pub parameters: Vec<Type>,
     pub declared_parameters: DeclaredParameters,
     pub second_uses: Vec<SecondUse>,
     pub type_calls: Vec<TypeCall>,
     pub fields: Option<Vec<Field>>,
-    pub work: Work,
 }
 
 #[derive(Clone)]
@@ -145,7 +137,7 @@ impl Compiled {
 
     /// Returns the declared type of the elements of each column. It is empty if none has one.
     pub fn elements(&self) -> Vec<Option<u32>> {
-        let fields = match &self.work {
+        let fields = match &self.plan.work {
             Work::CopyOut(_, fields) => fields,
             _ => self.fields.as_deref().unwrap_or_default(),
         };
@@ -154,7 +146,7 @@ impl Compiled {
     }
 
     fn names_no_object(&self) -> bool {
-        self.relations.is_empty() && !self.has_user_types
+        self.footprint.relations.is_empty() && !self.has_user_types
     }
 
     pub fn types(&self) -> Vec<Type> {
@@ -340,21 +332,25 @@ impl Session {
         let own = &self.context.environment;
         let is_current = |plan: &Compiled| Arc::ptr_eq(&plan.catalog, &names.catalog);
         let fits = |plan: &Compiled| plan.scope == names.scope && plan.styles == own.styles;
-        if let Some(plan) = lock(&prepared.plans).iter().find(|it| is_current(it) && fits(it))
-            && plan.basis.confirm()
+        if let Some(kept) = lock(&prepared.plans).iter().find(|it| is_current(it) && fits(it))
+            && kept.plan.basis.confirm()
         {
-            return Ok(plan.clone());
+            return Ok(kept.clone());
         }
         let mut environment = own.clone();
         if let Some(LiteralContext { zone, transaction_start, styles }) = literal_context.cloned() {
             environment = Environment { zone, transaction_start, styles, ..environment };
         }
-        let (mut binder, work, mut fields) = self.bind_inferring(&names, &environment, prepared)?;
+        let (mut binder, BoundStatement { work, mut fields }) =
+            self.bind_inferring(&names, &environment, prepared)?;
         for field in fields.iter_mut().flatten() {
             field.value.ty = binder.client_type(&field.value);
         }
         binder.check_reads()?;
-        let is_reusable = !binder.is_transient && !matches!(work, Work::Direct);
+        let plan = plan(binder.finish(work), &environment, &self.database.statistics)?;
+        let is_transient = binder.is_transient || plan.depends_on_styles;
+        let is_reusable = !is_transient && !matches!(plan.work, Work::Direct);
+        binder.footprint.reads_catalog |= binder.parameters.contains(&Type::Regclass);
         let is_row_by_row = binder.is_row_by_row();
         let settle = |ty: &Type| if *ty == Type::Unknown { Type::Text } else { *ty };
         let has_fence = |it: &Relation| {
@@ -365,28 +361,20 @@ impl Session {
             scope: names.scope.clone(),
             styles: environment.styles,
             has_user_types: binder.has_user_types,
-            has_unfenced_call: binder.has_open_call && !binder.relations.iter().any(has_fence),
-            relations: binder.relations,
-            reads_catalog: binder.reads_catalog || binder.parameters.contains(&Type::Regclass),
-            has_system_table: binder.has_system_table,
-            literal_context: binder.is_transient.then(|| LiteralContext::of(&environment)),
-            takes_locks: binder.takes_locks,
+            has_unfenced_call: binder.has_open_call
+                && !binder.footprint.relations.iter().any(has_fence),
+            footprint: binder.footprint,
+            plan,
+            literal_context: is_transient.then(|| LiteralContext::of(&environment)),
             // The literals may show that the sequences differ.
             needs_literals: binder.needs_literals || binder.sequence_calls.is_ordered(),
-            calls_routines: binder.calls_routines,
-            calls_volatile_routine: binder.calls_volatile_routine,
             is_row_by_row,
-            subqueries: binder.subqueries.into(),
-            slots: binder.slots,
-            basis: binder.basis,
             parameters: binder.parameters.iter().map(settle).collect(),
             declared_parameters: binder.declared_parameters,
             second_uses: binder.second_uses,
             type_calls: binder.type_calls,
             fields,
-            work,
         });
-        compiled.basis.confirm();
         let mut plans = lock(&prepared.plans);
         plans.retain(|it| is_current(it) && !fits(it));
         if is_reusable {
@@ -403,12 +391,11 @@ impl Session {
         names: &'a Arc<Namespace>,
         environment: &'a Environment,
         prepared: &Prepared,
-    ) -> Result<(Binder<'a>, Work, Option<Vec<Field>>)> {
+    ) -> Result<(Binder<'a>, BoundStatement)> {
         let mut types = prepared.declared.clone();
         let mut rejection = None;
         for _ in 0..MAX_BINDINGS {
             let mut binder = Binder::new(names, environment);
-            binder.basis = PlanBasis::new(&self.database.statistics);
             binder.parameters = types.clone();
             binder.declared_parameters = prepared.declared_oids.clone();
             binder.has_released_order = rejection.is_some();
@@ -417,7 +404,7 @@ impl Session {
                 continue;
             }
             match bound {
-                Ok((work, fields)) => return Ok((binder, work, fields)),
+                Ok(bound) => return Ok((binder, bound)),
                 Err(error)
                     if rejection.is_none()
                         && error.code.starts_with("42")
@@ -432,17 +419,15 @@ impl Session {
         fail!(TOO_COMPLEX, "the types of the parameters depend on each other: declare them")
     }
 
-    fn bind_statement(
-        &self,
-        binder: &mut Binder,
-        prepared: &Prepared,
-    ) -> Result<(Work, Option<Vec<Field>>)> {
+    fn bind_statement(&self, binder: &mut Binder, prepared: &Prepared) -> Result<BoundStatement> {
         Ok(match &prepared.statement {
             // The query decides the types of the parameters.
             Some(Statement::Control(Control::Open(cursor))) => {
-                binder.settled_query(&cursor.query).map(|_| (Work::Direct, None))?
+                binder.settled_query(&cursor.query).map(|_| BoundStatement::direct(None))?
             }
-            Some(Statement::Control(control)) => (Work::Direct, self.control_fields(control)),
+            Some(Statement::Control(control)) => {
+                BoundStatement::direct(self.control_fields(control))
+            }
             Some(Statement::Define(tag, definition))
                 if matches!(**definition, Definition::Alone(_))
                     && self.block == Block::Explicit =>
@@ -454,9 +439,9 @@ impl Session {
                 check_copy_source(&binder.names, statement)?;
                 binder.matrix_calls = MatrixCalls::of(statement);
                 let copy = without_generated_columns(&binder.names, statement);
-                plan(binder, copy.as_ref().unwrap_or(statement))?
+                binder.statement(copy.as_ref().unwrap_or(statement))?
             }
-            None => (Work::Direct, None),
+            None => BoundStatement::direct(None),
         })
     }
 

@@ -6,9 +6,9 @@ use spanner_values::{Error, Result, Row, Type, Value, error, fail, fit, parse_bo
 use super::Session;
 use super::output::Output;
 use crate::Message;
-use crate::bind::Action;
 use crate::catalog::{Namespace, Relation, Table, privilege};
 use crate::copy::{Fields, Format, Reader};
+use crate::logical::Action;
 use crate::run::Effects;
 
 impl Session {

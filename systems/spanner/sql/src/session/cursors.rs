@@ -84,7 +84,7 @@ impl Session {
         }
         let mut portal = self.start_query(&cursor.query, outer, client).await?;
         if cursor.scrolls == Some(true)
-            && portal.described().is_some_and(|it| it.calls_volatile_routine)
+            && portal.described().is_some_and(|it| it.footprint.calls_volatile_routine)
         {
             return Err(Error::unsupported("SCROLL with a volatile function of a user"));
         }

@@ -16,8 +16,9 @@ use super::control::Block;
 use super::output::Output;
 use super::portal::{Portal, Running};
 use crate::Message;
-use crate::bind::{Action, Work};
 use crate::copy::{Format, binary};
+use crate::logical::Action;
+use crate::plan::Work;
 use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};
 use crate::store::{Command, Isolation, Mark, Mode};
 
@@ -195,7 +196,7 @@ impl Session {
             return true;
         }
         self.context.transaction.snapshot.catalog.has_routines()
-            && self.compile_portal(portal).map_or(true, |it| it.calls_routines)
+            && self.compile_portal(portal).map_or(true, |it| it.footprint.calls_routines)
     }
 
     /// Returns whether a statement can begin again after an error, and makes its transaction ready.
@@ -282,10 +283,12 @@ impl Session {
         let compiled = self.compile_portal(portal)?;
         let needs_lease = compiled.has_user_types
             || compiled.has_unfenced_call
-            || !compiled.relations.is_empty() && !self.context.has_fenced_names();
+            || !compiled.footprint.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
-        if compiled.reads_catalog || (has_no_catalog && !compiled.relations.is_empty()) {
+        if compiled.footprint.reads_catalog
+            || (has_no_catalog && !compiled.footprint.relations.is_empty())
+        {
             transaction.refresh(Timestamp::default()).await?;
         } else if needs_lease
             || may_miss_fence(&compiled, is_single)
@@ -316,12 +319,12 @@ impl Session {
         let parameters = portal.arguments.values(&compiled, &self.context.environment)?;
         let may_write = self.may_write_later(is_single);
         let transaction = &mut self.context.transaction;
-        if compiled.takes_locks && self.context.is_read_only {
+        if compiled.footprint.takes_locks && self.context.is_read_only {
             fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
-        } else if compiled.takes_locks {
+        } else if compiled.footprint.takes_locks {
             transaction.begin_snapshot(true).await?;
             transaction.begin_writing()?;
-        } else if compiled.calls_routines {
+        } else if compiled.footprint.calls_routines {
             // A routine may write, so this is like the first query of a transaction block.
             let may_write = may_write || !self.context.is_read_only;
             transaction.begin_snapshot(may_write).await?;
@@ -335,11 +338,12 @@ impl Session {
         output.describe(&compiled)?;
         output.elements = compiled.elements();
         let running = self.start(statement, &compiled, output, is_single).await?;
-        let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
+        let is_query = matches!(compiled.plan.work, Work::Query(_) | Work::CopyOut(..));
         portal.running = Some(Box::new(running));
         let tag = if is_query { self.stream(portal, output).await? } else { None };
         self.confirm_plan(&compiled, reads, mark).await?;
-        let has_written = compiled.takes_locks || compiled.calls_routines && !is_query;
+        let has_written =
+            compiled.footprint.takes_locks || compiled.footprint.calls_routines && !is_query;
         if is_single && (has_written || tag.is_some()) {
             self.commit().await?;
         }
@@ -358,15 +362,15 @@ impl Session {
 
     /// Makes sure that a statement has used a current plan. `reads` and `mark` are from its start.
     async fn confirm_plan(&mut self, compiled: &Compiled, reads: u64, mark: Mark) -> Result<()> {
-        let is_query = matches!(compiled.work, Work::Query(_) | Work::CopyOut(..));
+        let is_query = matches!(compiled.plan.work, Work::Query(_) | Work::CopyOut(..));
         let is_single = self.context.is_single;
         // No fence has vouched for the plan of a statement that has touched no data.
         let transaction = &mut self.context.transaction;
         if transaction.reads == reads
-            && !compiled.relations.is_empty()
+            && !compiled.footprint.relations.is_empty()
             && (is_query || transaction.buffer.mark() == mark)
         {
-            if !compiled.reads_catalog {
+            if !compiled.footprint.reads_catalog {
                 transaction.refresh(Timestamp::default()).await?;
             }
             transaction.confirm_locks().await?;
@@ -383,23 +387,28 @@ impl Session {
 
     /// Notes what a plan uses, and sets up the state in which it runs.
     async fn begin_frame(&mut self, compiled: &Compiled, parameters: Vec<Value>) -> Result<()> {
-        let mut frame =
-            Frame::new(&self.database, compiled.subqueries.clone(), compiled.slots, parameters);
-        if let Work::Direct = compiled.work {
+        let mut frame = Frame::new(
+            &self.database,
+            compiled.plan.subqueries.clone(),
+            compiled.footprint.slots,
+            parameters,
+        );
+        if let Work::Direct = compiled.plan.work {
             frame.parameter_types.clone_from(&compiled.parameters);
         }
         frame.is_row_by_row = compiled.is_row_by_row;
-        frame.calls_volatile_routine = compiled.calls_volatile_routine;
-        let in_use = if compiled.calls_routines { &compiled.relations[..] } else { &[] };
+        frame.calls_volatile_routine = compiled.footprint.calls_volatile_routine;
+        let in_use =
+            if compiled.footprint.calls_routines { &compiled.footprint.relations[..] } else { &[] };
         self.context.routines.begin_statement(in_use);
-        if compiled.calls_routines {
+        if compiled.footprint.calls_routines {
             frame.view = Some(self.context.transaction.buffer.begin_command()?);
         }
-        if compiled.has_system_table && compiled.reads_catalog {
+        if compiled.footprint.has_system_table && compiled.footprint.reads_catalog {
             frame.session = self.session_rows();
             frame.listed = Some(self.list_catalog(compiled, &frame.parameters).await?);
         }
-        for relation in &compiled.relations {
+        for relation in &compiled.footprint.relations {
             self.context.transaction.check_listed(relation.oid())?;
             self.context.transaction.note_use(relation);
         }
@@ -416,7 +425,7 @@ impl Session {
     ) -> Result<Running> {
         let (mut rows, mut types, mut copy) =
             (Operator::of_rows(Vec::<Row>::new()), compiled.types(), None);
-        let tag = match (&compiled.work, statement) {
+        let tag = match (&compiled.plan.work, statement) {
             (Work::CopyOut(plan, fields), Statement::CopyOut(_, options)) => {
                 let names = fields.iter().map(|it| it.name.clone()).collect();
                 output
@@ -434,8 +443,10 @@ impl Session {
                 }
             }
             (Work::Change(change), _) => {
-                let (count, mut returned) =
-                    self.context.change(change, is_single && !compiled.calls_routines).await?;
+                let (count, mut returned) = self
+                    .context
+                    .change(change, is_single && !compiled.footprint.calls_routines)
+                    .await?;
                 output.check_rows(&mut returned, &types, &self.context).await?;
                 rows = Operator::of_spool(returned);
                 let oid = if let Action::Insert(..) = change.action { " 0" } else { "" };
@@ -519,7 +530,7 @@ impl Session {
             if let Some(plan) = compiled
                 && !running.rows.is_complete()
             {
-                Box::pin(context.suspend(&plan.relations)).await?;
+                Box::pin(context.suspend(&plan.footprint.relations)).await?;
             }
             context.transaction.has_cursor = true;
             running.time = context.transaction.statement_time;
@@ -541,6 +552,6 @@ impl Session {
 /// table, and an INSERT may read nothing.
 fn may_miss_fence(compiled: &Compiled, is_single: bool) -> bool {
     let is_insert =
-        matches!(&compiled.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
-    compiled.relations.len() > 1 || (is_insert && !is_single)
+        matches!(&compiled.plan.work, Work::Change(it) if matches!(it.action, Action::Insert(..)));
+    compiled.footprint.relations.len() > 1 || (is_insert && !is_single)
 }

@@ -6,9 +6,8 @@ use spanner_values::{Result, Row, Value, code};
 
 use super::Session;
 use super::compile::Compiled;
-use crate::bind::Work;
 use crate::catalog::{Catalog, Relation};
-use crate::plan::{Plan, Subquery};
+use crate::plan::{Plan, Subquery, Work};
 use crate::run::{Context, Frame, Operator};
 use crate::settings::Settings;
 use crate::store::{Budget, Transaction};
@@ -36,15 +35,15 @@ impl Session {
         }
         let memory = self.reserve(parameters.iter().map(Value::size).sum())?;
         if let Some(listing) = &mut self.context.transaction.listing {
-            if let Work::Query(plan) | Work::CopyOut(plan, _) = &compiled.work
-                && compiled.relations.iter().all(|it| matches!(it, Relation::View(_)))
-                && !compiled.calls_routines
+            if let Work::Query(plan) | Work::CopyOut(plan, _) = &compiled.plan.work
+                && compiled.footprint.relations.iter().all(|it| matches!(it, Relation::View(_)))
+                && !compiled.footprint.calls_routines
                 && self.catalog_queries.len() < self.database.sizes.catalog_queries
             {
                 self.catalog_queries.push(CatalogQuery {
                     plan: plan.clone(),
-                    subqueries: compiled.subqueries.clone(),
-                    slots: compiled.slots,
+                    subqueries: compiled.plan.subqueries.clone(),
+                    slots: compiled.footprint.slots,
                     parameters: parameters.to_vec(),
                     settings: self.context.settings.clone(),
                     _memory: memory,

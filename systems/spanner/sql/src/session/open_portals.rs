@@ -15,7 +15,7 @@ impl Session {
         portal: &Portal,
         output: &mut Output<'_>,
     ) -> Result<()> {
-        if portal.described().is_some_and(|it| it.calls_volatile_routine) {
+        if portal.described().is_some_and(|it| it.footprint.calls_volatile_routine) {
             self.start_portals(output.client).await?;
         }
         Ok(())
@@ -73,7 +73,8 @@ impl Session {
     /// closed: ROLLBACK TO would let the client read on.
     async fn complete_portals(&mut self) -> Result<()> {
         for (name, portal) in &mut self.portals {
-            let may_write = portal.described().is_some_and(|it| it.calls_volatile_routine);
+            let may_write =
+                portal.described().is_some_and(|it| it.footprint.calls_volatile_routine);
             let Some(running) = &mut portal.running else { continue };
             let Some(frame) = &mut running.frame else { continue };
             if may_write || frame.suspension.is_none() {

@@ -6,8 +6,9 @@ use spanner_syntax::ast::Expr as Syntax;
 use spanner_values::{Error, Expr, Origin, Result, Shape, Type, code, fail, overloads};
 
 use crate::bind::variables::record_field;
-use crate::bind::{Binder, Field, Level, Typed};
+use crate::bind::{Binder, Level};
 use crate::catalog::{Derivation, is_polymorphic};
+use crate::logical::{Field, Typed};
 
 impl Binder<'_> {
     /// Binds a name as a column or, if there is none, as the whole row of a table.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use spanner_values::{Result, Row, Value};
 
 use super::sorter::{check_sorted, compare};
-use crate::plan::SortKey;
+use crate::logical::SortKey;
 use crate::run::Context;
 use crate::store::RowFile;
 

@@ -2,7 +2,7 @@
 
 use spanner_values::{Comparison, Expr, Type, Value};
 
-use super::rewrite::conjuncts;
+use super::predicates::conjuncts;
 
 /// Returns whether a condition is true for each row that passes all terms. It may miss a proof.
 pub fn is_implied(needed: &Expr, terms: &[&Expr]) -> bool {

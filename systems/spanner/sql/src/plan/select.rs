@@ -2,10 +2,10 @@
 
 use spanner_values::{AggregateKind, Expr, Result, Type, Value, Volatility};
 
-use super::estimate::Estimate;
+use super::items::Planned;
 use super::order::Goal;
-use super::{Grouping, Locking, Plan, Planner, Query, SortKey, Tree};
-use crate::statistics::PlanBasis;
+use super::{Plan, Planner};
+use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
 
 /// The assumed number of rows of a LIMIT that is not a constant.
 const ASSUMED_LIMIT: f64 = 50.0;
@@ -27,53 +27,23 @@ struct Ending {
     ties: Option<(Vec<SortKey>, [Expr; 2])>,
 }
 
-impl Query {
-    /// Plans a FROM clause that has no subquery, without statistics.
-    pub fn plan_rows(from: Tree, used: &[bool]) -> Result<Plan> {
-        Planner::new(&mut Vec::new(), &mut PlanBasis::default(), false).rows(from, used)
-    }
-
-    /// Returns the order in which its FROM clause should return rows, and how many are needed.
-    fn goal(&self) -> Goal {
-        if let Some(grouping) = &self.grouping {
-            let order = Vec::from_iter(grouping.extreme());
-            let rows = if order.is_empty() { f64::INFINITY } else { 1.0 };
-            return Goal { order, rows };
-        } else if !self.sets.is_empty() || !self.windows.is_empty() {
-            return Goal::ALL;
-        }
-        let order = self.order.iter().map(|key| (self.outputs[key.column].clone(), *key));
-        Goal { order: order.collect(), rows: self.assumed_limit() }
-    }
-
-    fn assumed_limit(&self) -> f64 {
-        match &self.limit {
-            Some(Expr::Constant(Value::Int(count), _)) => (*count).max(1) as f64,
-            Some(Expr::Constant(..)) | None => f64::INFINITY,
-            Some(_) => ASSUMED_LIMIT,
-        }
-    }
-}
-
 impl Planner<'_> {
     /// Plans the wide rows of a FROM clause, with their locks.
-    pub fn rows(&mut self, from: Tree, used: &[bool]) -> Result<Plan> {
-        let locking = Locking::of(&from, used);
-        let plan = self.tree(from, Vec::new(), used, &Goal::ALL)?.plan;
-        Ok(match locking {
+    pub(super) fn rows(&mut self, from: FromClause) -> Result<Plan> {
+        let plan = self.tree(from.tree, &from.used, &Goal::ALL)?.plan;
+        Ok(match from.locking {
             Some(locking) => Plan::Lock(plan.into(), locking.into()),
             None => plan,
         })
     }
 
-    pub fn query(&mut self, query: Query) -> Result<(Plan, Estimate)> {
-        let goal = query.goal();
-        let most_rows = query.assumed_limit();
-        let Query { from, used, grouping, windows, sets, outputs, shown, distinct, .. } = query;
-        let Query { mut order, limit, offset, has_ties, .. } = query;
-        // A changed row must pass the conditions as they were written, whatever the plan.
-        let locking = Locking::of(&from, &used);
-        let planned = self.tree(from, Vec::new(), &used, &goal)?;
+    pub(super) fn select(&mut self, select: Select) -> Result<Planned> {
+        let goal = goal(&select);
+        let most_rows = assumed_limit(&select);
+        let Select { from, grouping, windows, sets, outputs, shown, distinct, .. } = select;
+        let Select { mut order, limit, offset, has_ties, .. } = select;
+        let FromClause { tree, used, locking } = from;
+        let planned = self.tree(tree, &used, &goal)?;
         let mut plan = planned.plan;
         let mut estimate = planned.estimate;
         let is_limited = limit.is_some() || offset.is_some();
@@ -99,19 +69,40 @@ impl Planner<'_> {
         let is_steady = counts.iter().all(|it| it.volatility() != Volatility::Volatile);
         let is_top = is_limited && is_steady && distinct.is_none() && !has_ties;
         let kept = if is_top { counts.to_vec() } else { Vec::new() };
+        let ending = Ending { outputs, shown, order, kept, distinct, ties };
         plan = match locking {
-            Some(locking) => locking.plan((plan, used.len()), (outputs, shown), order, kept),
-            None => Ending { outputs, shown, order, kept, distinct, ties }.plan(plan),
+            Some(locking) => ending.plan_locked(plan, used.len(), locking),
+            None => ending.plan(plan),
         };
         if is_limited && !has_ties {
             plan = Plan::Limit(plan.into(), counts);
         }
         estimate.rows = estimate.rows.min(most_rows).max(1.0);
-        Ok((plan, estimate))
+        Ok(Planned { plan, estimate, is_ordered: false })
     }
 }
 
 impl Ending {
+    /// Sorts wide rows, locks them, and computes `shown` outputs from their latest values.
+    /// As in PostgreSQL, a row keeps its place if its sort keys change while the statement waits.
+    fn plan_locked(self, mut plan: Plan, width: usize, locking: Locking) -> Plan {
+        let Ending { mut outputs, shown, mut order, kept, .. } = self;
+        if !order.is_empty() {
+            let mut exprs = Vec::from_iter((0..width).map(Expr::Column));
+            for key in &mut order {
+                let output = &mut outputs[key.column];
+                key.column = exprs.len();
+                exprs.push(output.clone());
+                if output.volatility() == Volatility::Volatile {
+                    *output = Expr::Column(key.column);
+                }
+            }
+            plan = Plan::Sort(Plan::Project(plan.into(), exprs).into(), order, kept);
+        }
+        outputs.truncate(shown);
+        Plan::Project(Plan::Lock(plan.into(), locking.into()).into(), outputs)
+    }
+
     fn plan(self, input: Plan) -> Plan {
         let Ending { mut outputs, shown, order, kept, distinct, ties } = self;
         if order.is_empty() && distinct.is_none() && ties.is_none() {
@@ -133,6 +124,36 @@ impl Ending {
         }
         if needs_last { Plan::Project(plan.into(), last) } else { plan }
     }
+}
+
+/// Returns the order in which the FROM clause should return rows, and how many are needed.
+fn goal(select: &Select) -> Goal {
+    if let Some(grouping) = &select.grouping {
+        let order = Vec::from_iter(extreme(grouping));
+        let rows = if order.is_empty() { f64::INFINITY } else { 1.0 };
+        return Goal { order, rows };
+    } else if !select.sets.is_empty() || !select.windows.is_empty() {
+        return Goal::ALL;
+    }
+    let order = select.order.iter().map(|key| (select.outputs[key.column].clone(), *key));
+    Goal { order: order.collect(), rows: assumed_limit(select) }
+}
+
+fn assumed_limit(select: &Select) -> f64 {
+    match &select.limit {
+        Some(Expr::Constant(Value::Int(count), _)) => (*count).max(1) as f64,
+        Some(Expr::Constant(..)) | None => f64::INFINITY,
+        Some(_) => ASSUMED_LIMIT,
+    }
+}
+
+/// For a single `min` or `max`, returns the order in which the first row decides it.
+fn extreme(grouping: &Grouping) -> Option<(Expr, SortKey)> {
+    let ([], [only]) = (&grouping.keys[..], &grouping.aggregates[..]) else { return None };
+    let is_descending = only.kind == AggregateKind::Greatest;
+    let key = SortKey { column: 0, is_descending, has_nulls_first: is_descending };
+    let is_extreme = is_descending || only.kind == AggregateKind::Least;
+    (is_extreme && only.filter.is_none()).then(|| (only.inputs[0].clone(), key))
 }
 
 fn no_count() -> Expr {
@@ -161,15 +182,4 @@ fn postpone(outputs: &mut Vec<Expr>, last: &mut [Expr], order: &[SortKey]) -> bo
         }
     }
     has_any
-}
-
-impl Grouping {
-    /// If it is a single `min` or `max`, returns the order in which the first row decides it.
-    fn extreme(&self) -> Option<(Expr, SortKey)> {
-        let ([], [only]) = (&self.keys[..], &self.aggregates[..]) else { return None };
-        let is_descending = only.kind == AggregateKind::Greatest;
-        let key = SortKey { column: 0, is_descending, has_nulls_first: is_descending };
-        let is_extreme = is_descending || only.kind == AggregateKind::Least;
-        (is_extreme && only.filter.is_none()).then(|| (only.inputs[0].clone(), key))
-    }
 }

@@ -1,12 +1,9 @@
-//! Rewrites a FROM clause as a list of items that can be joined in many orders, and simple terms.
+//! Questions about predicates, and the predicates that follow from others.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use spanner_values::{Comparison, Expr, Volatility};
-
-use super::Tree;
-use super::dependence::may_fail;
 
 /// The most terms of an arm that are sought in the other arms of an OR.
 const MAX_COMMON_TERMS: usize = 64;
@@ -17,23 +14,6 @@ const MAX_IMPLYING_ARMS: usize = 16;
 /// The most equalities of columns from which further ones are derived. They imply at most 120.
 const MAX_IMPLYING_EQUALITIES: usize = 16;
 
-/// A part of a FROM clause that is joined as a whole.
-pub struct Part {
-    pub tree: Tree,
-    /// If it is the right side of a left join, the terms of that join's ON.
-    pub on: Option<Vec<Expr>>,
-}
-
-/// Splits a tree into parts, and adds the conditions of its inner joins to `terms`.
-///
-/// A left join commutes with the inner joins of its left side, and with those around it: its right
-/// side only has to follow the parts that its condition reads.
-pub fn flatten(tree: Tree, terms: &mut Vec<Expr>) -> Vec<Part> {
-    let mut parts = Vec::new();
-    add_parts(tree, terms, &mut parts);
-    parts
-}
-
 /// Returns the terms of a conjunction. A term that all arms of an OR have becomes one of them.
 pub fn simplify(terms: Vec<Expr>) -> Vec<Expr> {
     terms.into_iter().flat_map(Expr::into_terms).flat_map(factor).collect()
@@ -41,7 +21,8 @@ pub fn simplify(terms: Vec<Expr>) -> Vec<Expr> {
 
 /// Returns a term on some columns that an OR over several tables implies. For `(a.x = 1 AND
 /// b.y = 2) OR (a.x = 3 AND b.y = 4)` and the columns of `a`, that is `a.x = 1 OR a.x = 3`.
-pub fn implied_term(term: &Expr, columns: &[Range<usize>]) -> Option<Expr> {
+pub fn implied_term(term: &Expr, columns: &Range<usize>) -> Option<Expr> {
+    let columns = std::slice::from_ref(columns);
     let all = arms(term);
     if !(2..=MAX_IMPLYING_ARMS).contains(&all.len()) || is_within(term, columns) {
         return None;
@@ -85,14 +66,33 @@ pub fn implied_equalities(terms: &[Expr]) -> Option<Vec<Expr>> {
     Some(implied)
 }
 
-/// Returns the arms of nested ORs, or else the expression itself.
-pub fn arms(expr: &Expr) -> Vec<&Expr> {
-    if let Expr::Or(all) = expr { all.iter().flat_map(arms).collect() } else { vec![expr] }
-}
-
 /// Returns the terms of nested ANDs, or else the expression itself.
 pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
     if let Expr::And(all) = expr { all.iter().flat_map(conjuncts).collect() } else { vec![expr] }
+}
+
+/// Returns whether some row could make an expression fail. An operation on no column fails for all
+/// rows or for none.
+pub fn may_fail(expr: &Expr) -> bool {
+    let is_safe = match expr {
+        Expr::Subquery(..) | Expr::Record(..) | Expr::Routine(..) => false,
+        Expr::Column(_) | Expr::Compare(..) | Expr::Any(..) | Expr::Distinct(_) => true,
+        Expr::And(_) | Expr::Or(_) | Expr::Not(_) | Expr::IsNull(_) | Expr::Coalesce(_) => true,
+        Expr::Cast(from, to, _) if from.is_stored_as(*to) => true,
+        Expr::Cast(from, to, _) if from.is_string() && to.is_string() => true,
+        _ => expr.columns().is_empty(),
+    };
+    !is_safe || expr.arguments().iter().any(may_fail)
+}
+
+/// Returns whether a term has a subquery that depends on the row.
+pub fn has_row_subquery(term: &Expr) -> bool {
+    term.contains(&mut |part| matches!(part, Expr::Subquery(..)) && !part.columns().is_empty())
+}
+
+/// Returns the arms of nested ORs, or else the expression itself.
+pub fn arms(expr: &Expr) -> Vec<&Expr> {
+    if let Expr::Or(all) = expr { all.iter().flat_map(arms).collect() } else { vec![expr] }
 }
 
 pub fn is_volatile(expr: &Expr) -> bool {
@@ -126,59 +126,6 @@ pub fn bare_column(expr: &Expr) -> Option<usize> {
         Expr::Cast(_, _, inner) => bare_column(inner),
         _ => None,
     }
-}
-
-fn add_parts(tree: Tree, terms: &mut Vec<Expr>, parts: &mut Vec<Part>) {
-    match tree {
-        Tree::Inner(items, own) => {
-            // The terms above a left join can make it an inner one, so they are added first. Those
-            // below are tested first.
-            let above = terms.len();
-            terms.extend(simplify(own));
-            let below = terms.len();
-            for item in items {
-                add_parts(item, terms, parts);
-            }
-            terms[above..].rotate_left(below - above);
-        }
-        Tree::Outer { is_full: false, pair, terms: on } => {
-            let [left, right] = *pair;
-            let nullable = right.columns();
-            let is_inner = terms.iter().any(|term| rejects_nulls(term, &nullable));
-            if has_volatile_term(&left) {
-                // Such a term must run once for each row of the left side.
-                parts.push(Part { tree: left, on: None });
-            } else {
-                add_parts(left, terms, parts);
-            }
-            if is_inner {
-                add_parts(Tree::Inner(vec![right], on), terms, parts);
-            } else {
-                parts.push(Part { tree: right, on: Some(simplify(on)) });
-            }
-        }
-        tree => parts.push(Part { tree, on: None }),
-    }
-}
-
-/// Returns whether a term is never true if these columns are NULL.
-fn rejects_nulls(term: &Expr, columns: &[Range<usize>]) -> bool {
-    let is_null = |expr: &Expr| bare_column(expr).is_some_and(|it| contains(columns, it));
-    match term {
-        Expr::Compare(_, pair) => pair.iter().any(is_null),
-        Expr::Any(_, _, pair) => is_null(&pair[0]),
-        Expr::Not(inner) => matches!(&**inner, Expr::IsNull(tested) if is_null(tested)),
-        _ => false,
-    }
-}
-
-fn has_volatile_term(tree: &Tree) -> bool {
-    let (inputs, terms) = match tree {
-        Tree::Leaf { .. } => return false,
-        Tree::Inner(items, terms) => (&items[..], terms),
-        Tree::Outer { pair, terms, .. } => (&pair[..], terms),
-    };
-    terms.iter().any(is_volatile) || inputs.iter().any(has_volatile_term)
 }
 
 /// Rewrites `(a AND b) OR (a AND c)` as `a` and `b OR c`.

@@ -1,0 +1,96 @@
+//! INSERT, UPDATE, DELETE and MERGE. `Rows` is the logical or the physical plan of their input.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use spanner_values::{Error, Expr, error};
+
+use super::{Family, Rules};
+
+#[derive(Clone)]
+pub struct Change<Rows> {
+    pub rules: Arc<Rules>,
+    pub family: Option<Arc<Family>>,
+    /// For INSERT it returns the given values. Otherwise each row begins with a row of the table
+    /// and its key.
+    pub source: Rows,
+    pub action: Action,
+    pub returning: Vec<Expr>,
+    /// The views whose conditions each new row must pass, with those.
+    pub view_checks: Vec<(String, Vec<Expr>)>,
+    /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
+    pub has_late_currval: bool,
+    /// The changes in its WITH.
+    pub with: Vec<CommonChange<Rows>>,
+}
+
+#[derive(Clone)]
+pub enum Action {
+    /// The expressions make a row of the table from a row of the source.
+    Insert(Vec<Expr>, Option<Conflict>),
+    Update(Vec<(usize, Expr)>),
+    Delete,
+    Merge(Merge),
+}
+
+/// MERGE. A row of its source that matches none of the table has NULL in place of that and its key.
+#[derive(Clone)]
+pub struct Merge {
+    /// The condition of ON.
+    pub terms: Vec<Expr>,
+    pub clauses: Vec<MergeClause>,
+}
+
+#[derive(Clone)]
+pub struct MergeClause {
+    pub is_matched: bool,
+    pub terms: Vec<Expr>,
+    /// It is `None` for DO NOTHING.
+    pub action: Option<Action>,
+}
+
+/// ON CONFLICT. Its expressions read the existing row, its key, and the excluded row.
+#[derive(Clone)]
+pub struct Conflict {
+    pub arbiters: Arbiters,
+    pub assignments: Vec<(usize, Expr)>,
+    pub filter: Option<Expr>,
+}
+
+/// The indexes of ON CONFLICT. Without any, all unique indexes of a row's own table count.
+#[derive(Clone, Default)]
+pub struct Arbiters {
+    /// The OIDs of those that count in every execution.
+    pub certain: Vec<u32>,
+    /// The predicates of further ones by their OIDs. Each counts if `terms` imply it.
+    pub possible: BTreeMap<u32, Expr>,
+    /// The WHERE of the target, which may have parameters.
+    pub terms: Vec<Expr>,
+}
+
+/// A change in WITH. Its readers find the rows of RETURNING in a slot.
+#[derive(Clone)]
+pub struct CommonChange<Rows> {
+    pub slot: usize,
+    pub change: Change<Rows>,
+    /// Whether another part of the statement reads it.
+    pub is_read: bool,
+}
+
+impl Action {
+    pub fn name(&self) -> &'static str {
+        match self {
+            Action::Insert(..) => "Insert",
+            Action::Update(_) => "Update",
+            Action::Delete => "Delete",
+            Action::Merge(_) => "Merge",
+        }
+    }
+}
+
+pub fn no_arbiter() -> Error {
+    error!(
+        COLUMN_REFERENCE,
+        "there is no unique or exclusion constraint matching the ON CONFLICT specification"
+    )
+}

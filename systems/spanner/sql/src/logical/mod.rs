@@ -1,0 +1,151 @@
+//! The logical plan of a statement, which the binder returns and the planner takes.
+//!
+//! - A *logical plan* says which rows a statement means. It has the statement's views, subqueries
+//!   and queries of WITH, and chooses no index, order of joins or method.
+//! - All items of one FROM clause share one *wide row*, in which each has its own columns. So the
+//!   planner can join them in any order without renumbering an expression.
+//! - A *predicate* is one operand of the ANDs at the top of a condition.
+//! - A *slot* holds a value or rows that one part of a running statement passes to another.
+
+mod change;
+mod family;
+mod field;
+mod from;
+mod implication;
+mod locks;
+pub mod predicates;
+mod rules;
+mod select;
+
+pub use change::{
+    Action, Arbiters, Change, CommonChange, Conflict, Merge, MergeClause, no_arbiter,
+};
+pub use family::{Family, Member};
+pub use field::{Field, Typed};
+pub use from::{Capture, FromClause, FromItem, JoinTree, Source, TableSource};
+pub use implication::is_implied;
+pub use locks::{Conditions, LockedTable, Locking, RowLock};
+pub use rules::{BoundRule, IndexRule, Rules};
+pub use select::{Aggregate, Grouping, GroupingSet, Select, SortKey, Window};
+use spanner_syntax::ast::{ExplainOptions, SetOperator};
+use spanner_values::Expr;
+
+use crate::catalog::Relation;
+use crate::system::SystemTable;
+
+pub struct LogicalPlan {
+    pub work: Work<Query>,
+    /// The targets of [`Expr::Subquery`]. Each refers only to earlier ones.
+    pub subqueries: Vec<Subquery>,
+    /// The targets of [`Query::Common`].
+    pub common: Vec<CommonQuery>,
+}
+
+/// The things that a statement uses and does, apart from computing rows.
+#[derive(Default)]
+pub struct Footprint {
+    pub relations: Vec<Relation>,
+    /// The number of its slots.
+    pub slots: usize,
+    pub reads_catalog: bool,
+    pub has_system_table: bool,
+    pub takes_locks: bool,
+    /// Whether it may run a function, a procedure or a trigger of a user.
+    pub calls_routines: bool,
+    pub calls_volatile_routine: bool,
+}
+
+/// The job of a statement. `Rows` is a logical or a physical plan of rows.
+#[derive(Clone)]
+pub enum Work<Rows> {
+    Query(Rows),
+    CopyOut(Rows, Vec<Field>),
+    Change(Box<Change<Rows>>),
+    /// The statement needs no plan.
+    Direct,
+}
+
+/// A source of rows.
+#[derive(Clone)]
+pub enum Query {
+    Select(Box<Select>),
+    /// The wide rows of a FROM clause, which a change reads.
+    Rows(FromClause),
+    Values(Vec<Vec<Expr>>),
+    /// The rows that calls return side by side, and their number if wanted.
+    Functions {
+        calls: Vec<Expr>,
+        is_numbered: bool,
+    },
+    System(&'static SystemTable),
+    Project(Box<Query>, Vec<Expr>),
+    /// Computes rows for their effects, and returns none.
+    Discard(Box<Query>),
+    Set {
+        operator: SetOperator,
+        is_all: bool,
+        pair: Box<[Query; 2]>,
+    },
+    /// The first query starts a recursion. The second reads each round from the slot.
+    Recursive {
+        slot: usize,
+        is_all: bool,
+        pair: Box<[Query; 2]>,
+    },
+    /// The rows of the last round of a recursion.
+    Working(usize),
+    /// The query of WITH with this number.
+    Common(usize),
+    /// The rows that a change in WITH or a trigger puts into this slot.
+    Given(usize),
+    /// A whole query, and the changes in its WITH.
+    WithChanges(Box<Query>, Vec<CommonChange<Query>>),
+    Explain(Box<Work<Query>>, ExplainOptions),
+}
+
+/// A query of WITH.
+pub struct CommonQuery {
+    pub query: Query,
+    /// The slot that keeps its rows for all readers, unless they depend on an enclosing query.
+    pub slot: Option<usize>,
+}
+
+/// A query within an expression.
+pub struct Subquery {
+    pub kind: SubqueryKind,
+    pub select: Select,
+    /// The expressions that make its result from its outputs. Without any, the outputs are that.
+    pub conversions: Vec<Expr>,
+    /// The slots of its first arguments.
+    pub slots: Vec<usize>,
+    pub is_correlated: bool,
+    /// For IN, each output in the type of the comparison, and a slot for the compared value.
+    pub compared: Vec<Capture>,
+    /// For IN, a query that has a row exactly if this one has the compared values. A rule adds it.
+    pub search: Option<Select>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum SubqueryKind {
+    Scalar,
+    /// A record, whose fields several expressions read.
+    Row,
+    Exists,
+    Array,
+    /// A sorted array.
+    Set,
+    /// Whether a row equals the remaining arguments.
+    HasRow,
+}
+
+impl Query {
+    pub fn project(self, exprs: Vec<Expr>) -> Query {
+        Query::Project(self.into(), exprs)
+    }
+}
+
+impl From<Select> for Query {
+    fn from(select: Select) -> Query {
+        Query::Select(select.into())
+    }
+}

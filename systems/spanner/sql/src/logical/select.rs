@@ -1,0 +1,112 @@
+//! A SELECT. Its expressions read a wide row, to which groups, windows and sets append columns.
+
+use spanner_syntax::ast;
+use spanner_values::{AggregateKind, Expr, Function, Type};
+
+use super::FromClause;
+
+#[derive(Clone, Default)]
+pub struct Select {
+    pub from: FromClause,
+    pub grouping: Option<Grouping>,
+    pub windows: Vec<Window>,
+    /// The calls that return rows.
+    pub sets: Vec<Expr>,
+    /// The first `shown` are the result, and the rest are keys.
+    pub outputs: Vec<Expr>,
+    pub shown: usize,
+    pub distinct: Option<Vec<usize>>,
+    pub order: Vec<SortKey>,
+    pub limit: Option<Expr>,
+    pub offset: Option<Expr>,
+    /// Whether the peers of the last row within the limit follow it.
+    pub has_ties: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct SortKey {
+    pub column: usize,
+    pub is_descending: bool,
+    pub has_nulls_first: bool,
+}
+
+#[derive(Clone, PartialEq)]
+pub struct Aggregate {
+    pub name: &'static str,
+    pub kind: AggregateKind,
+    pub result: Type,
+    /// Its `count` arguments, and then the keys of its ORDER BY.
+    pub inputs: Vec<Expr>,
+    pub count: usize,
+    pub order: Vec<SortKey>,
+    pub is_distinct: bool,
+    pub filter: Option<Expr>,
+}
+
+/// A call with OVER.
+#[derive(Clone, PartialEq)]
+pub struct Window {
+    pub function: &'static Function,
+    pub result: Type,
+    /// Its `count` arguments, its FILTER, and then its keys.
+    pub inputs: Vec<Expr>,
+    pub count: usize,
+    /// The keys of PARTITION BY, and then those of ORDER BY.
+    pub keys: Vec<SortKey>,
+    pub partition_keys: usize,
+    pub frame: ast::Frame<Expr>,
+    /// For a RANGE over timestamps, the sum and the difference of a row's two columns.
+    pub shifts: Option<[Expr; 2]>,
+}
+
+/// A grouped row is the first row of its group, the aggregates, the keys, and the set's masks.
+#[derive(Clone)]
+pub struct Grouping {
+    pub keys: Vec<Expr>,
+    /// A plain GROUP BY has one set with all keys.
+    pub sets: Vec<GroupingSet>,
+    pub aggregates: Vec<Aggregate>,
+    pub having: Option<Expr>,
+}
+
+#[derive(Clone)]
+pub struct GroupingSet {
+    /// For each key, whether the set has it.
+    pub has_key: Vec<bool>,
+    /// The result of each call of `grouping`.
+    pub masks: Vec<i64>,
+}
+
+impl Select {
+    /// Returns whether each row of its FROM clause gives one row of outputs, whatever the others.
+    pub fn is_plain(&self) -> bool {
+        self.grouping.is_none()
+            && self.sets.is_empty()
+            && self.windows.is_empty()
+            && self.limit.is_none()
+            && self.offset.is_none()
+    }
+}
+
+impl Aggregate {
+    /// Returns whether it needs all its inputs before it can add the first.
+    #[inline]
+    pub fn sorts_inputs(&self) -> bool {
+        self.is_distinct || !self.order.is_empty()
+    }
+}
+
+impl SortKey {
+    /// Returns the key that has the order of a column's values.
+    pub fn ascending(column: usize) -> SortKey {
+        SortKey { column, is_descending: false, has_nulls_first: false }
+    }
+
+    pub fn new(column: usize, order: &ast::Order) -> SortKey {
+        SortKey {
+            column,
+            is_descending: order.is_descending,
+            has_nulls_first: order.has_nulls_first,
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Turns a join tree into a list of items that the planner can join in many orders.
+
+use std::ops::Range;
+
+use spanner_values::Expr;
+
+use crate::logical::predicates::{bare_column, is_volatile, simplify};
+use crate::logical::{FromItem, JoinTree, Source};
+
+/// Replaces nested joins by their items, and left joins by inner ones where that is the same.
+///
+/// A left join commutes with the inner joins of its left side, and with those around it: its right
+/// side only has to follow the items that its condition reads.
+pub fn flatten(tree: &mut JoinTree) {
+    let nested = std::mem::take(tree);
+    add_items(nested, tree);
+}
+
+fn add_items(nested: JoinTree, flat: &mut JoinTree) {
+    // The predicates above a left join can make it an inner one, so they are added first. Those
+    // below are tested first.
+    let above = flat.predicates.len();
+    flat.predicates.extend(simplify(nested.predicates));
+    let below = flat.predicates.len();
+    let has_left_join = nested.items.iter().any(|item| item.on.is_some());
+    for mut item in nested.items {
+        match (item.on.take(), item.source) {
+            (Some(on), source) => {
+                let item = FromItem { source, ..item };
+                if flat.predicates.iter().any(|it| rejects_nulls(it, &item.columns)) {
+                    add_items(JoinTree { items: vec![item], predicates: on }, flat);
+                } else {
+                    flat.items.push(FromItem { on: Some(simplify(on)), ..item });
+                }
+            }
+            // A volatile predicate must run once for each row of the left side.
+            (None, Source::Join(inner)) if !has_left_join || !has_volatile_predicate(&inner) => {
+                add_items(inner, flat)
+            }
+            (None, source) => flat.items.push(FromItem { source, ..item }),
+        }
+    }
+    flat.predicates[above..].rotate_left(below - above);
+}
+
+/// Returns whether a term is never true if these columns are NULL.
+fn rejects_nulls(term: &Expr, columns: &Range<usize>) -> bool {
+    let is_null = |expr: &Expr| bare_column(expr).is_some_and(|it| columns.contains(&it));
+    match term {
+        Expr::Compare(_, pair) => pair.iter().any(is_null),
+        Expr::Any(_, _, pair) => is_null(&pair[0]),
+        Expr::Not(inner) => matches!(&**inner, Expr::IsNull(tested) if is_null(tested)),
+        _ => false,
+    }
+}
+
+fn has_volatile_predicate(tree: &JoinTree) -> bool {
+    let is_within = |item: &FromItem| match &item.source {
+        Source::Join(inner) => has_volatile_predicate(inner),
+        Source::FullJoin { pair, on } => {
+            on.iter().any(is_volatile) || pair.iter().any(has_volatile_predicate)
+        }
+        Source::Table(_) | Source::Query(_) => false,
+    };
+    let on = tree.items.iter().flat_map(|item| item.on.iter().flatten());
+    on.chain(&tree.predicates).any(is_volatile) || tree.items.iter().any(is_within)
+}

@@ -1,0 +1,67 @@
+//! Notes the locks of a FROM clause, and its conditions as they were written.
+
+use spanner_values::{Comparison, Expr};
+
+use crate::catalog::Index;
+use crate::logical::{
+    Conditions, FromClause, FromItem, JoinTree, LockedTable, Locking, Source, TableSource,
+};
+
+/// A row that changes while the statement waits must pass those conditions, whatever the plan.
+pub fn note_locks(from: &mut FromClause) {
+    let mut tables = Vec::new();
+    find_tables(&from.tree, &from.used, false, &mut tables);
+    for table in &mut tables {
+        table.may_move &= !fixes_primary_key(&from.tree.predicates, table);
+    }
+    if !tables.is_empty() {
+        from.locking = Some(Locking { tables, conditions: conditions(&from.tree) });
+    }
+}
+
+fn conditions(tree: &JoinTree) -> Conditions {
+    let of_item = |item: &FromItem| match (&item.on, &item.source) {
+        (Some(on), _) => Some(Conditions::Left(on.clone(), item.columns.clone())),
+        (None, Source::Join(inner)) => Some(conditions(inner)),
+        (None, _) => None,
+    };
+    Conditions::Inner(tree.items.iter().filter_map(of_item).collect(), tree.predicates.clone())
+}
+
+fn find_tables(tree: &JoinTree, used: &[bool], is_nullable: bool, tables: &mut Vec<LockedTable>) {
+    for item in &tree.items {
+        let is_nullable = is_nullable || item.on.is_some();
+        match &item.source {
+            Source::Table(TableSource { table, lock: Some(lock), family, .. }) => {
+                tables.push(LockedTable {
+                    table: table.clone(),
+                    columns: item.columns.clone(),
+                    used: used[item.columns.clone()].to_vec(),
+                    lock: *lock,
+                    is_nullable,
+                    may_move: table.primary_key().is_some()
+                        || family.is_some()
+                        || table.partition.is_some(),
+                    family: family.clone(),
+                })
+            }
+            Source::Join(inner) => find_tables(inner, used, is_nullable, tables),
+            Source::FullJoin { pair, .. } => {
+                pair.iter().for_each(|side| find_tables(side, used, true, tables))
+            }
+            Source::Table(_) | Source::Query(_) => {}
+        }
+    }
+}
+
+/// Returns whether terms allow only one value for each column of a table's primary key.
+fn fixes_primary_key(terms: &[Expr], locked: &LockedTable) -> bool {
+    let fixes = |term: &Expr, column: usize| {
+        let Expr::Compare(Comparison::Equal, pair) = term else { return false };
+        let own = Expr::Column(locked.columns.start + column);
+        let is_foreign = |it: &Expr| it.columns().iter().all(|it| !locked.columns.contains(it));
+        pair.contains(&own) && pair.iter().any(is_foreign)
+    };
+    let key = locked.table.primary_key().and_then(Index::columns).unwrap_or_default();
+    !key.is_empty() && key.iter().all(|column| terms.iter().any(|term| fixes(term, *column)))
+}

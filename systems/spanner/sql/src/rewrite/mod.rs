@@ -1,0 +1,114 @@
+//! The rules that rewrite a logical plan. A *rule* keeps the plan's rows, and needs no statistics.
+//!
+//! They reach each query after the one that encloses it, in this order:
+//!
+//! | rule | file |
+//! |---|---|
+//! | the locks are noted, with the conditions as written | `locks.rs` |
+//! | nested joins become one list, and left joins inner ones | `joins.rs` |
+//! | predicates move to their items, and into views | `pushdown.rs` |
+//! | columns that nothing reads are dropped | `pruning.rs` |
+
+mod joins;
+mod locks;
+mod pruning;
+mod pushdown;
+
+use spanner_values::{Comparison, Expr};
+
+use crate::logical::predicates::{may_fail, simplify};
+use crate::logical::{
+    Capture, Change, FromClause, JoinTree, LogicalPlan, Query, Select, Source, Subquery,
+    SubqueryKind, Work,
+};
+
+pub fn statement(plan: &mut LogicalPlan) {
+    for subquery in &mut plan.subqueries {
+        if subquery.kind == SubqueryKind::Exists {
+            pruning::prune_for_exists(&mut subquery.select);
+        }
+        subquery.search = search(subquery);
+        subquery.search.iter_mut().chain([&mut subquery.select]).for_each(select);
+    }
+    plan.common.iter_mut().for_each(|common| query(&mut common.query));
+    work(&mut plan.work);
+}
+
+/// Turns `x IN (SELECT y ..)` into `SELECT .. WHERE y = x`, which the planner may prefer.
+fn search(subquery: &Subquery) -> Option<Select> {
+    let Subquery { select, compared, .. } = subquery;
+    let is_whole_row = |keys: &Vec<usize>| keys.iter().copied().eq(0..select.shown);
+    // As a predicate, an output would also be computed for rows that the others reject.
+    if compared.is_empty()
+        || compared.iter().any(|it| may_fail(&it.value))
+        || !select.is_plain()
+        || !select.distinct.as_ref().is_none_or(is_whole_row)
+    {
+        return None;
+    }
+    let equality = |it: &Capture| {
+        Expr::Compare(Comparison::Equal, [it.value.clone(), Expr::Outer(it.slot)].into())
+    };
+    let mut from = select.from.clone();
+    from.tree.predicates.extend(compared.iter().map(equality));
+    Some(Select { from, ..Select::default() })
+}
+
+fn work(work: &mut Work<Query>) {
+    match work {
+        Work::Query(rows) | Work::CopyOut(rows, _) => query(rows),
+        Work::Change(own) => change(own),
+        Work::Direct => {}
+    }
+}
+
+fn change(own: &mut Change<Query>) {
+    query(&mut own.source);
+    own.with.iter_mut().for_each(|it| change(&mut it.change));
+}
+
+fn query(own: &mut Query) {
+    match own {
+        Query::Select(own) => select(own),
+        Query::Rows(from) => from_clause(from),
+        Query::Project(input, _) | Query::Discard(input) => query(input),
+        Query::Set { pair, .. } | Query::Recursive { pair, .. } => pair.iter_mut().for_each(query),
+        Query::WithChanges(input, with) => {
+            query(input);
+            with.iter_mut().for_each(|it| change(&mut it.change));
+        }
+        Query::Explain(subject, _) => work(subject),
+        Query::Values(_) | Query::Functions { .. } | Query::System(_) => {}
+        Query::Working(_) | Query::Common(_) | Query::Given(_) => {}
+    }
+}
+
+fn select(select: &mut Select) {
+    from_clause(&mut select.from);
+}
+
+pub fn from_clause(from: &mut FromClause) {
+    locks::note_locks(from);
+    join_tree(&mut from.tree, &from.used);
+}
+
+fn join_tree(tree: &mut JoinTree, used: &[bool]) {
+    joins::flatten(tree);
+    pushdown::push_predicates(tree);
+    for item in &mut tree.items {
+        match &mut item.source {
+            Source::Table(_) => {}
+            Source::Query(inner) => {
+                if let Query::Select(select) = inner {
+                    pruning::prune_outputs(select, &used[item.columns.clone()]);
+                }
+                query(inner);
+            }
+            Source::Join(inner) => join_tree(inner, used),
+            Source::FullJoin { pair, on } => {
+                *on = simplify(std::mem::take(on));
+                pair.iter_mut().for_each(|side| join_tree(side, used));
+            }
+        }
+    }
+}
