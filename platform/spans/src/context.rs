@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::sampling::new_id;
+use crate::random::new_id;
 
 /// The name of the header that carries a context.
 pub const HEADER: &str = "traceparent";

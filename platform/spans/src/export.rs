@@ -11,9 +11,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio_rustls::rustls::ClientConfig;
 
 use crate::endpoint::{Endpoint, Rejection, TlsSource};
+use crate::mutex::lock;
 use crate::record::{Record, Value};
 use crate::sampling::{Rate, is_exporting, set_rate};
-use crate::{headers, lock, otlp};
+use crate::{headers, otlp};
 
 /// The number of spans that wait for the collector: about 4 MiB. Further ones are dropped.
 pub const MAX_QUEUED: usize = 16_384;

@@ -14,10 +14,13 @@ mod context;
 mod endpoint;
 #[cfg(feature = "export")]
 mod export;
+mod finished;
 #[cfg(feature = "export")]
 mod headers;
+mod mutex;
 #[cfg(feature = "export")]
 mod otlp;
+mod random;
 mod record;
 mod sampling;
 mod scope;
@@ -28,12 +31,8 @@ pub use context::{Context, HEADER};
 pub use endpoint::Endpoint;
 #[cfg(feature = "export")]
 pub use export::{Counts, Exporter, MAX_QUEUED, Settings, counts};
-pub use record::{Kind, MAX_TEXT, Record, Value, now, recent};
+pub use finished::recent;
+pub use record::{Kind, MAX_TEXT, Record, Value, now};
 pub use sampling::{Rate, record_next};
 pub use scope::{Scoped, current, inside};
 pub use span::Span;
-
-/// Locks a value even after a panic elsewhere: no update here leaves one half changed.
-fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
-}

@@ -1,19 +1,11 @@
-//! A finished span, and the last ones of this process.
+//! A finished span.
 
-use std::collections::VecDeque;
-use std::sync::Mutex;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::context::Context;
-use crate::lock;
 
 /// The bytes of a name, a text or an error that a span keeps.
 pub const MAX_TEXT: usize = 256;
-
-/// The number of spans that are kept for the console: 60 traces of a write to three nodes.
-const MAX_RECENT: usize = 1024;
-
-static RECENT: Mutex<VecDeque<Record>> = Mutex::new(VecDeque::new());
 
 /// The role of a span. The numbers are those of OTLP.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -72,24 +64,6 @@ impl Record {
             error: None,
         }
     }
-
-    /// Passes the span to the console, and to the exporter if its trace is sampled.
-    pub fn finish(self) {
-        #[cfg(feature = "export")]
-        if self.context.is_sampled {
-            crate::export::push(&self);
-        }
-        self.remember();
-    }
-
-    /// Passes the span only to the console, because another process exports it.
-    pub fn remember(self) {
-        let mut recent = lock(&RECENT);
-        if recent.len() == MAX_RECENT {
-            recent.pop_front();
-        }
-        recent.push_back(self);
-    }
 }
 
 impl From<&str> for Value {
@@ -102,11 +76,6 @@ impl From<i64> for Value {
     fn from(number: i64) -> Value {
         Value::Integer(number)
     }
-}
-
-/// Returns the last spans that have finished, oldest first.
-pub fn recent() -> Vec<Record> {
-    lock(&RECENT).iter().cloned().collect()
 }
 
 /// Returns the time in nanoseconds since 1970.

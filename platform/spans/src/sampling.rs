@@ -1,10 +1,9 @@
-//! Decides which requests are recorded, and draws the IDs of traces and spans.
+//! Decides which requests are recorded.
 
-use std::cell::Cell;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use crate::context::Context;
+use crate::random::{new_id, random};
 
 /// Whether an exporter runs.
 static IS_EXPORTING: AtomicBool = AtomicBool::new(false);
@@ -14,11 +13,6 @@ static THRESHOLD: AtomicU64 = AtomicU64::new(0);
 
 /// Whether the console waits for a trace.
 static IS_WANTED: AtomicBool = AtomicBool::new(false);
-
-thread_local! {
-    /// The state of SplitMix64, from a random seed.
-    static STATE: Cell<u64> = Cell::new(RandomState::new().hash_one(std::process::id()));
-}
 
 /// The share of the requests without a `traceparent` that are sampled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,16 +64,4 @@ pub(crate) fn decide(caller: Option<Context>) -> Option<Context> {
         let trace = u128::from(new_id()) << 64 | u128::from(new_id());
         Context { trace, span: 0, is_sampled, is_recorded: true }
     })
-}
-
-/// Returns a random number other than 0.
-pub(crate) fn new_id() -> u64 {
-    random().max(1)
-}
-
-fn random() -> u64 {
-    let state = STATE.get().wrapping_add(0x9e37_79b9_7f4a_7c15);
-    STATE.set(state);
-    let rounds = [(30, 0xbf58_476d_1ce4_e5b9), (27, 0x94d0_49bb_1331_11eb), (31, 1)];
-    rounds.into_iter().fold(state, |bits, (shift, odd)| (bits ^ bits >> shift).wrapping_mul(odd))
 }

@@ -17,8 +17,6 @@ const KNOWN: &[&str] = &[
 
     "spanner-values",
 
-    "spans",
-
 ];
 
 const ROOT: &str = "lib";
