@@ -2,7 +2,8 @@
 //!
 //! - [`table`] has the format of SSTables, and the cache of their blocks.
 //! - [`tree`] keeps versions of keys in a memtable above such files.
-//! - [`engine`] decides when the trees of a node are flushed, merged, scrubbed and repaired.
+//! - [`engine`] decides when the trees of a node are flushed, merged and scrubbed.
+//! - [`drive`] has files with faults, for the tests and simulations of an engine's owner.
 //!
 //! Nothing here waits for a disk while a process handles an event. **A read names the blocks that
 //! it lacks, and runs again when they have arrived.** Whatever touches files is a value that the
@@ -15,6 +16,7 @@
 #![no_std]
 extern crate alloc;
 
+pub mod drive;
 pub mod engine;
 pub mod table;
 pub mod tree;

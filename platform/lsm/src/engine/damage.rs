@@ -1,13 +1,14 @@
 //! Tells damage from errors that pass.
 //!
-//! No flush reads a suspect file, so its tree still takes writes. An owner that replaces whole
-//! trees calls [`Engine::next_repairs`], which reads the file again before each repair. An owner
-//! that patches single blocks reads those itself, and clears the suspicion.
+//! Only a merge of [all files](super::Input::AllFiles) reads a suspect one, so its tree still takes
+//! writes. An owner that replaces whole trees calls [`Engine::next_repairs`], which reads the file
+//! again before each repair. An owner that patches blocks reads those and clears the suspicion.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
-use super::{Engine, Job, Notice, Outcome, Read};
+use super::{Engine, Event, Job, Read};
 use crate::tree::{File, FileId};
 
 /// A damaged file, whose trees the owner should replace.
@@ -41,7 +42,7 @@ enum Reread {
     Failed,
 }
 
-impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
+impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     /// Notes that a read of a tree's file has failed. Returns whether the suspicion is new.
     pub fn suspect(&mut self, file: FileId) -> bool {
         if self.is_suspect(file) {
@@ -52,7 +53,7 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         true
     }
 
-    /// Takes a file for sound, until the next read of it fails.
+    /// Treats a file as intact until the next read of it fails.
     pub fn clear_suspicion(&mut self, file: FileId) {
         if self.suspects.files.remove(&file).is_some() {
             self.suspects.changed_at = self.now;
@@ -64,8 +65,8 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         self.suspects.files.contains_key(&file)
     }
 
-    /// Returns the number of such files.
-    pub fn suspect_files(&self) -> usize {
+    /// Returns the number of suspect and damaged files.
+    pub fn suspect_count(&self) -> usize {
         self.suspects.files.len()
     }
 
@@ -73,7 +74,7 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
     pub fn next_repairs<'a>(&mut self, files: impl Iterator<Item = &'a File>) -> Vec<Repair> {
         // Each repair disturbs its trees, so they become rare while none succeeds.
         let pause = (self.now - self.suspects.changed_at) / 2;
-        let pause = pause.clamp(self.limits.min_repair_pause, self.limits.max_repair_pause);
+        let pause = pause.min(self.limits.max_repair_pause).max(self.limits.min_repair_pause);
         let mut repairs = Vec::new();
         let mut rereads = BTreeMap::new();
         for (&file, suspect) in &mut self.suspects.files {
@@ -106,13 +107,13 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         repairs
     }
 
-    pub(super) fn end_reread(&mut self, id: FileId, result: &Outcome<R::Output>) -> Option<Notice> {
-        let suspect = self.suspects.files.get_mut(&id)?;
-        if !matches!(result, Outcome::Done) {
+    pub(super) fn end_reread(&mut self, file: FileId, is_intact: bool) -> Vec<Event<T, W, R>> {
+        let Some(suspect) = self.suspects.files.get_mut(&file) else { return Vec::new() };
+        if !is_intact {
             suspect.reread = Reread::Failed;
-            return None;
+            return Vec::new();
         }
-        self.clear_suspicion(id);
-        Some(Notice::Intact(id))
+        self.clear_suspicion(file);
+        vec![Event::Warning(format!("The file {file} can be read again, and is intact."))]
     }
 }

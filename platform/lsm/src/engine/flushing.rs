@@ -2,15 +2,10 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use core::cmp::Reverse;
-use core::mem;
+use alloc::{format, vec};
 
-use super::{Engine, Event, Job, Notice, Outcome, Read, describe};
+use super::{Engine, Event, Job, Outcome, Read, describe};
 use crate::tree::{Flush, Retention, Tree};
-
-/// Of the memtables with this share of the largest one, the one that is longest unchanged is
-/// flushed. The halves that a sequential load leaves behind are among them.
-const CANDIDATE_DIVISOR: u64 = 3;
 
 /// The layers that a flush writes to its file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -20,7 +15,9 @@ pub enum Input {
     Memtable,
     /// The memtable, and the files of similar size.
     SimilarFiles,
-    /// The memtable and all files.
+    /// The memtable, and all files that are newer than every suspect one.
+    SoundFiles,
+    /// The memtable and all files. A flush reads no deleted versions, so it may get past damage.
     AllFiles,
 }
 
@@ -34,54 +31,33 @@ pub struct Plan<T> {
     pub input: Input,
 }
 
-/// A tree whose memtables could be flushed.
-#[derive(Clone, Copy, Debug)]
-pub struct Candidate<T> {
-    tree: T,
-    bytes: u64,
-    changed_at: u64,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Flushing<T> {
-    running: Option<Plan<T>>,
+    running: Option<T>,
     /// The tree of the last merge, and whether no other flush has begun since.
     merged: Option<T>,
-    is_last_merge: bool,
+    was_merge: bool,
     /// Why the last flush has failed to write, and the tick before which none begins.
     failure: Option<files::Error>,
     pause_until: u64,
+    is_short_of_memory: bool,
     is_congested: bool,
 }
 
-impl<T> Candidate<T> {
-    /// Describes a tree by the size of its memtables, and the time of its last write on any clock.
-    pub fn new(tree: T, bytes: u64, changed_at: u64) -> Candidate<T> {
-        Candidate { tree, bytes, changed_at }
+impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
+    /// Takes the size of all memtables.
+    pub fn review_congestion(&mut self, memory: u64) {
+        let flushing = &mut self.flushing;
+        flushing.is_short_of_memory = memory > self.limits.congestion_bytes;
+        let is_full = flushing.failure == Some(files::Error::Full);
+        let is_congested = flushing.is_short_of_memory && !is_full;
+        self.counts.stalls += u64::from(is_congested && !flushing.is_congested);
+        flushing.is_congested = is_congested;
     }
-}
 
-impl<T> Flushing<T> {
-    pub fn new() -> Flushing<T> {
-        Flushing {
-            running: None,
-            merged: None,
-            is_last_merge: false,
-            failure: None,
-            pause_until: 0,
-            is_congested: false,
-        }
-    }
-}
-
-impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
-    /// Takes the size of all memtables. Returns whether congestion begins or ends.
-    pub fn review_congestion(&mut self, memory: u64) -> bool {
-        let is_congested = memory > self.limits.congestion_bytes
-            && self.flushing.failure != Some(files::Error::Full);
-        let was_congested = mem::replace(&mut self.flushing.is_congested, is_congested);
-        self.counts.stalls += u64::from(is_congested && !was_congested);
-        is_congested != was_congested
+    /// Returns whether the memtables are too large. That is congestion, unless the disk is full.
+    pub fn is_short_of_memory(&self) -> bool {
+        self.flushing.is_short_of_memory
     }
 
     /// Returns whether writers must wait.
@@ -89,14 +65,14 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         self.flushing.is_congested
     }
 
-    /// Returns whether they wait because the disk fails.
+    /// Returns whether writers wait because the disk fails.
     pub fn is_stuck(&self) -> bool {
         self.is_congested() && self.flushing.failure.is_some()
     }
 
     /// Returns the tree that is being flushed.
-    pub fn flushed_tree(&self) -> Option<T> {
-        self.flushing.running.map(|plan| plan.tree)
+    pub fn flushing_tree(&self) -> Option<T> {
+        self.flushing.running
     }
 
     /// Returns whether a flush may begin.
@@ -104,29 +80,36 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         self.flushing.running.is_none() && self.now >= self.flushing.pause_until
     }
 
-    /// Returns the flush that is due, given the size of all memtables, their trees, and the trees
-    /// that are worth a merge in ascending order.
+    /// Returns the flush that is due, given the size of all memtables. `to_shrink` returns the
+    /// tree whose memtable should go first. `merge_after` returns the first tree that is worth a
+    /// merge after a tree, or among all.
     ///
     /// Merges go first until the memory is urgent. While flushes fail, both kinds take turns,
     /// because a merge may free the disk, and a memtable may fit where a merge does not.
     pub fn next_flush(
         &self,
         memory: u64,
-        candidates: impl Iterator<Item = Candidate<T>>,
-        merges: impl Iterator<Item = T>,
+        to_shrink: impl Fn() -> Option<T>,
+        merge_after: impl Fn(Option<T>) -> Option<T>,
     ) -> Option<Plan<T>> {
+        // Merges go round the trees, so that a failing one delays no other.
+        let next_merge = || {
+            let tree = merge_after(self.flushing.merged).or_else(|| merge_after(None))?;
+            Some(Plan { tree, input: Input::AllFiles })
+        };
+        let next_memtable = || Some(Plan { tree: to_shrink()?, input: Input::SimilarFiles });
         let prefers_merge = match self.flushing.failure {
-            Some(_) => !self.flushing.is_last_merge,
+            Some(_) => !self.flushing.was_merge,
             None => memory <= self.limits.urgent_bytes,
         };
         if !self.may_flush() {
             None
         } else if memory <= self.limits.flush_bytes {
-            self.next_merge(merges)
+            next_merge()
         } else if prefers_merge {
-            self.next_merge(merges).or_else(|| choose_memtable(candidates))
+            next_merge().or_else(next_memtable)
         } else {
-            choose_memtable(candidates).or_else(|| self.next_merge(merges))
+            next_memtable().or_else(next_merge)
         }
     }
 
@@ -136,12 +119,12 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
     /// Panics if no flush [may begin](Engine::may_flush), or if the tree has no seal.
     pub fn begin_flush(&mut self, plan: Plan<T>, tree: &Tree, retention: Retention) -> &mut Flush {
         assert!(self.may_flush(), "One flush runs at a time, and pauses after a failure.");
-        let merged = self.files_to_merge(plan.input, tree, &retention);
+        let merged = self.files_to_merge(plan.input, tree);
         let flush = tree.flush(merged, retention, self.limits.block_bytes);
         assert!(!self.files.contains_key(&flush.id()), "A flush overwrites no file.");
-        self.flushing.running = Some(plan);
-        self.flushing.is_last_merge = plan.input == Input::AllFiles;
-        if plan.input == Input::AllFiles {
+        self.flushing.running = Some(plan.tree);
+        self.flushing.was_merge = matches!(plan.input, Input::SoundFiles | Input::AllFiles);
+        if self.flushing.was_merge {
             self.flushing.merged = Some(plan.tree);
         }
         match self.changes.push_back_mut(Job::Flush(Box::new(flush))) {
@@ -154,10 +137,11 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         &mut self,
         flush: &Flush,
         outcome: Outcome<R::Output>,
-    ) -> (Option<Notice>, Event<T, W, R>) {
-        let plan = self.flushing.running.take().expect("A flush ends once.");
-        let mut event = Event::FlushFailed;
-        let notice = match outcome {
+    ) -> Vec<Event<T, W, R>> {
+        let tree = self.flushing.running.take().expect("A flush ends once.");
+        let mut postponed_merge = None;
+        let mut events = Vec::new();
+        match outcome {
             Outcome::Flushed(flushed, index) => {
                 self.flushing.failure = None;
                 if let Some((file, (offset, index))) = flushed.file().zip(index) {
@@ -166,39 +150,35 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
                     self.counts.flushed_bytes += file.length();
                 }
                 let retention = flush.whole_retention().cloned();
-                return (None, Event::Flushed(plan.tree, flushed, retention));
+                return vec![Event::Flushed { tree, flushed, retention }];
             }
             Outcome::Failed(error) => {
                 self.flushing.pause_until = self.now + self.limits.flush_pause;
-                if plan.input == Input::AllFiles {
-                    event = Event::MergePostponed(flush.id());
+                postponed_merge = self.flushing.was_merge.then_some(flush.id());
+                if self.flushing.failure.is_none() {
+                    let why = describe(&error);
+                    let rest = "Its contents stay in the log and in memory";
+                    let text = format!("A data file cannot be written: {why}. {rest}.");
+                    events.push(Event::Warning(text));
                 }
-                let notice = Notice::Unwritable(describe(&error));
-                self.flushing.failure.replace(error).is_none().then_some(notice)
+                self.flushing.failure = Some(error);
             }
-            _ => outcome.notice(),
-        };
+            _ => events.push(outcome.into_failure()),
+        }
         // It may have left a part of its file, which no record names. The log needs the room.
-        self.remove(Vec::from([flush.id()]));
-        (notice, event)
-    }
-
-    /// Returns the next merge in a round over the trees, so that a failing one delays no other.
-    fn next_merge(&self, mut trees: impl Iterator<Item = T>) -> Option<Plan<T>> {
-        let first = trees.next()?;
-        let later = [first].into_iter().chain(trees).find(|it| Some(*it) > self.flushing.merged);
-        Some(Plan { tree: later.unwrap_or(first), input: Input::AllFiles })
+        self.remove(vec![flush.id()]);
+        events.push(Event::FlushFailed { postponed_merge });
+        events
     }
 
     /// Returns the number of a tree's newest files that join its memtable.
-    fn files_to_merge(&self, input: Input, tree: &Tree, retention: &Retention) -> usize {
+    fn files_to_merge(&self, input: Input, tree: &Tree) -> usize {
         let files = tree.files();
         let sound = files.iter().rev().take_while(|file| !self.is_suspect(file.id())).count();
         let mut count = match input {
             Input::Memtable => 0,
             Input::SimilarFiles => tree.files_to_merge().min(self.limits.similar_files).min(sound),
-            Input::AllFiles if retention.deletions.is_empty() => sound,
-            // A flush reads no deleted versions, so it may get past the damage.
+            Input::SoundFiles => sound,
             Input::AllFiles => files.len(),
         };
         // The owner may have cut a file into parts. A flush replaces all of them, or none.
@@ -209,12 +189,4 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         }
         count
     }
-}
-
-fn choose_memtable<T>(candidates: impl Iterator<Item = Candidate<T>>) -> Option<Plan<T>> {
-    let candidates = Vec::from_iter(candidates.filter(|it| it.bytes > 0));
-    let largest = candidates.iter().map(|it| it.bytes).max()?;
-    let large = candidates.into_iter().filter(|it| CANDIDATE_DIVISOR * it.bytes >= largest);
-    let chosen = large.min_by_key(|it| (it.changed_at, Reverse(it.bytes)))?;
-    Some(Plan { tree: chosen.tree, input: Input::SimilarFiles })
 }

@@ -1,7 +1,7 @@
-//! All that touches files. Other threads run it, or the simulator does.
+//! The jobs that read and change files. Other threads run them, or the simulator does.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -38,11 +38,11 @@ pub trait Read {
 #[non_exhaustive]
 pub enum Job<R> {
     /// Removes all files but these. It is the first job after a start.
-    Tidy(BTreeSet<FileId>),
+    RemoveOrphans(BTreeSet<FileId>),
     /// Writes a file.
     Flush(Box<Flush>),
-    /// Removes files.
-    Remove(Vec<FileId>),
+    /// Removes files, which have these lengths.
+    Remove(BTreeMap<FileId, u64>),
     /// Reads blocks for the cache.
     Fetch(Fetch),
     /// Reads the parts that trees have of a suspect file.
@@ -56,15 +56,17 @@ pub enum Job<R> {
 #[non_exhaustive]
 pub enum Outcome<O> {
     /// The files that should exist and do not.
-    Tidied(Vec<FileId>),
+    Missing(Vec<FileId>),
+    /// The files that a removal has left, each with its error.
+    Removed(BTreeMap<FileId, files::Error>),
     /// The result of a flush, and the index of the new file with its offset.
     Flushed(Flushed, Option<(u64, Block)>),
     /// The blocks of a fetch.
     Fetched(Vec<(BlockId, Block)>),
     /// The result of the owner's read.
     Read(O),
-    /// A removal or a reread has succeeded.
-    Done,
+    /// A reread has succeeded.
+    Intact,
     /// A file cannot be read.
     Unreadable(Unreadable),
     /// The disk has failed in another way.
@@ -74,24 +76,27 @@ pub enum Outcome<O> {
 impl<R: Read> Job<R> {
     /// Returns whether it writes or removes files.
     pub fn changes_files(&self) -> bool {
-        matches!(self, Job::Tidy(_) | Job::Flush(_) | Job::Remove(_))
+        matches!(self, Job::RemoveOrphans(_) | Job::Flush(_) | Job::Remove(_))
     }
 
     /// Runs it, and waits for the disk.
     pub fn run(&self, files: &mut impl Files) -> Outcome<R::Output> {
         match self {
-            Job::Tidy(ids) => tree::tidy(ids, files).map_or_else(Outcome::Failed, Outcome::Tidied),
+            Job::RemoveOrphans(ids) => {
+                tree::tidy(ids, files).map_or_else(Outcome::Failed, Outcome::Missing)
+            }
             Job::Flush(flush) => match flush.run(files) {
                 Ok((flushed, index)) => Outcome::Flushed(flushed, index),
                 Err(FlushError::Read(unreadable)) => Outcome::Unreadable(unreadable),
                 Err(FlushError::Write(error)) => Outcome::Failed(error),
             },
             Job::Remove(ids) => {
-                tree::remove(ids, files).map_or_else(Outcome::Failed, |()| Outcome::Done)
+                let results = ids.keys().map(|id| (*id, tree::remove(&[*id], files)));
+                Outcome::Removed(results.filter_map(|(id, it)| Some((id, it.err()?))).collect())
             }
             Job::Fetch(it) => it.run(files).map_or_else(Outcome::Unreadable, Outcome::Fetched),
             Job::Reread(_, parts) => {
-                reread(parts, files).map_or_else(Outcome::Unreadable, |()| Outcome::Done)
+                reread(parts, files).map_or_else(Outcome::Unreadable, |()| Outcome::Intact)
             }
             Job::Read(read) => read.run(files).map_or_else(Outcome::Unreadable, Outcome::Read),
         }

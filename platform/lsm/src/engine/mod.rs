@@ -8,10 +8,11 @@
 //! - The *scrub* reads all files in the background, so that damage shows while other copies last.
 //!
 //! The engine has no tree and no log, because an owner's records also split, send and patch its
-//! trees. So the owner names the trees in each call, and keeps three rules:
+//! trees. So the owner names the trees in each call, and keeps four rules:
 //! 1. It logs each seal before [`Engine::begin_flush`], and the result at [`Event::Flushed`].
 //! 2. It [removes](Engine::remove) unused files only once all its earlier records are durable.
 //! 3. It runs the jobs that [change files](Job::changes_files) one at a time, in their order.
+//! 4. It gives no file the number of another, even after a crash.
 //!
 //! A crash then loses no version. **The engine never removes a file that a tree has, however it
 //! fails to read it.** An error may pass, and the other blocks may be the last copies of their
@@ -27,20 +28,19 @@ mod scrub;
 
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
-use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use core::mem;
+use alloc::{format, vec};
 
 use crate::table::{Block, Cache};
 use crate::tree::{BlockId, Fetch, File, FileId, Flushed, Retention};
 pub use damage::Repair;
 use damage::Suspects;
 use flushing::Flushing;
-pub use flushing::{Candidate, Input, Plan};
+pub use flushing::{Input, Plan};
 pub use job::{Job, Outcome, Read};
 use scrub::Scrub;
-pub use scrub::{Check, Checked, Place};
+pub use scrub::{OwnedPosition, Verification, Verified};
 
 /// The short reads that may overtake a long one.
 const MAX_OVERTAKING_READS: usize = 256;
@@ -59,7 +59,8 @@ pub struct Engine<T, W, R> {
     files: BTreeMap<FileId, u64>,
     /// The number of the owner's reads that need each file.
     readers: BTreeMap<FileId, usize>,
-    has_removal_failed: bool,
+    /// The tick before which no removal begins, if the last one has failed.
+    retry_removal_at: Option<u64>,
     cache: Cache<FileId>,
     /// The first block of each unfinished fetch.
     awaited: BTreeMap<BlockId, W>,
@@ -89,7 +90,7 @@ pub struct Limits {
     pub block_bytes: usize,
     /// The most files of similar size that join a memtable.
     pub similar_files: usize,
-    /// The pause after a flush that cannot write.
+    /// The pause after a flush that cannot write, and after a removal that fails.
     pub flush_pause: u64,
     /// The bytes that the scrub reads in a tick.
     pub scrub_bytes: u64,
@@ -115,38 +116,35 @@ pub struct Counts {
     pub stalls: u64,
 }
 
-/// The end of a job, as the owner continues it.
+/// A consequence of a job, which the owner handles.
 #[non_exhaustive]
 pub enum Event<T, W, R: Read> {
-    /// A file is durable. If it replaces all layers, the rule by which it lacks versions follows.
-    Flushed(T, Flushed, Option<Retention>),
+    /// Files cannot be read, each for its own reason. The owner
+    /// [suspects](Engine::suspect) those that a tree still has.
+    Unreadable(BTreeMap<FileId, String>),
+    /// The operator should read these sentences.
+    Warning(String),
+    /// A new file is durable.
+    Flushed {
+        /// The tree whose memtable it has.
+        tree: T,
+        /// The result for the owner's log.
+        flushed: Flushed,
+        /// The rule by which the flush has dropped versions, if it has merged all layers.
+        retention: Option<Retention>,
+    },
     /// A flush has failed. Its memtable stays sealed.
-    FlushFailed,
-    /// The same for a merge that could not write this file. It is still worth an attempt.
-    MergePostponed(FileId),
+    FlushFailed {
+        /// Its seal, if it is a merge that could not write. The owner should try that again.
+        postponed_merge: Option<FileId>,
+    },
     /// The fetch of a block has brought it and some later ones, or has failed for a reason.
     Fetched(BlockId, W, Result<Vec<(BlockId, Block)>, String>),
     /// A read has ended. It has no result if it has failed.
     Read(R, Option<R::Output>),
-    /// The owner has nothing to do.
-    None,
 }
 
-/// News for the operator. Each reason is a phrase.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum Notice {
-    /// Files cannot be read. The owner [suspects](Engine::suspect) those that a tree still has.
-    Unreadable(Vec<FileId>, String),
-    /// A suspect file is intact.
-    Intact(FileId),
-    /// Flushes have begun to fail.
-    Unwritable(String),
-    /// The files cannot be listed, opened or removed.
-    Unusable(String),
-}
-
-impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
+impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     /// Creates an engine without files.
     pub fn new(limits: Limits) -> Self {
         Engine {
@@ -155,29 +153,29 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
             counts: Counts::default(),
             files: BTreeMap::new(),
             readers: BTreeMap::new(),
-            has_removal_failed: false,
+            retry_removal_at: None,
             cache: Cache::default(),
             awaited: BTreeMap::new(),
             changes: VecDeque::new(),
             reads: VecDeque::new(),
             long_reads: VecDeque::new(),
             overtaking_reads: 0,
-            flushing: Flushing::new(),
+            flushing: Flushing::default(),
             suspects: Suspects::default(),
-            scrub: Scrub::new(),
+            scrub: Scrub::default(),
         }
     }
 
     /// Takes the files of the recovered trees, and removes all others. The log must be durable.
     pub fn start<'a>(&mut self, files: impl Iterator<Item = &'a File>) {
         self.files.extend(files.map(|file| (file.id(), file.length())));
-        self.changes.push_back(Job::Tidy(self.files.keys().copied().collect()));
+        self.changes.push_back(Job::RemoveOrphans(self.files.keys().copied().collect()));
     }
 
     /// Lets a tick pass.
     pub fn tick(&mut self) {
         self.now += 1;
-        self.scrub.debt = self.scrub.debt.saturating_sub(self.limits.scrub_bytes);
+        self.scrub.debt = self.scrub.debt.saturating_sub(self.limits.scrub_bytes.max(1));
     }
 
     /// Returns its work since its start.
@@ -213,21 +211,25 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         queue.push_back(Job::Read(read));
     }
 
-    /// Returns the files that neither the owner nor a read needs.
+    /// Returns the files that neither the owner nor a read needs, unless removals pause.
     pub fn unused_files(&self, used: impl Iterator<Item = FileId>) -> Vec<FileId> {
+        if self.retry_removal_at.is_some_and(|tick| self.now < tick) {
+            return Vec::new();
+        }
         let used = BTreeSet::from_iter(used.chain(self.readers.keys().copied()));
         self.files.keys().copied().filter(|file| !used.contains(file)).collect()
     }
 
-    /// Removes unused files. If that fails, they are among the unused files again.
+    /// Removes unused files. Those that stay are among the unused files again.
     pub fn remove(&mut self, files: Vec<FileId>) {
-        for file in &files {
-            assert!(!self.readers.contains_key(file), "No read begins in an unused file.");
-            self.files.remove(file);
-            self.clear_suspicion(*file);
+        let mut lengths = BTreeMap::new();
+        for file in files {
+            assert!(!self.readers.contains_key(&file), "No read begins in an unused file.");
+            lengths.insert(file, self.files.remove(&file).unwrap_or(0));
+            self.clear_suspicion(file);
         }
-        self.cache.forget(files.iter().copied());
-        self.changes.push_back(Job::Remove(files));
+        self.cache.forget(lengths.keys().copied());
+        self.changes.push_back(Job::Remove(lengths));
     }
 
     /// Returns the next job. One that only reads needs an idle thread.
@@ -243,33 +245,29 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         self.reads.pop_front()
     }
 
-    /// Takes the outcome of a job. The owner handles the notice first.
-    pub fn end_job(
-        &mut self,
-        job: Job<R>,
-        outcome: Outcome<R::Output>,
-    ) -> (Option<Notice>, Event<T, W, R>) {
+    /// Takes the outcome of a job. The owner handles the events in their order.
+    pub fn end_job(&mut self, job: Job<R>, outcome: Outcome<R::Output>) -> Vec<Event<T, W, R>> {
         match (job, outcome) {
             (Job::Flush(flush), outcome) => self.end_flush(&flush, outcome),
             (Job::Fetch(fetch), outcome) => self.end_fetch(fetch.first(), outcome),
             (Job::Read(read), outcome) => self.end_read(read, outcome),
-            (Job::Reread(file, _), outcome) => (self.end_reread(file, &outcome), Event::None),
-            (Job::Remove(files), outcome) => (self.end_removal(files, &outcome), Event::None),
-            (Job::Tidy(_), Outcome::Tidied(missing)) => (notice_of_missing(missing), Event::None),
-            (Job::Tidy(_), outcome) => (outcome.notice(), Event::None),
+            (Job::Reread(file, _), it) => self.end_reread(file, matches!(it, Outcome::Intact)),
+            (Job::Remove(files), outcome) => self.end_removal(files, outcome),
+            (Job::RemoveOrphans(_), Outcome::Missing(files)) => {
+                let reasons = files.iter().map(|it| (*it, format!("the file {it} is missing")));
+                vec![Event::Unreadable(reasons.collect())]
+            }
+            (Job::RemoveOrphans(_), outcome) => vec![outcome.into_failure()],
         }
     }
 
-    fn end_fetch(
-        &mut self,
-        first @ (file, _): BlockId,
-        outcome: Outcome<R::Output>,
-    ) -> (Option<Notice>, Event<T, W, R>) {
+    fn end_fetch(&mut self, first: BlockId, outcome: Outcome<R::Output>) -> Vec<Event<T, W, R>> {
+        let (file, _) = first;
         let waiters = self.awaited.remove(&first).expect("A fetch ends once.");
         let Outcome::Fetched(blocks) = outcome else {
             let reason = outcome.reason();
-            let notice = Notice::Unreadable(Vec::from([file]), reason.clone());
-            return (Some(notice), Event::Fetched(first, waiters, Err(reason)));
+            let unreadable = Event::Unreadable([(file, reason.clone())].into());
+            return vec![unreadable, Event::Fetched(first, waiters, Err(reason))];
         };
         self.counts.fetched_blocks += blocks.len() as u64;
         if self.files.contains_key(&file) {
@@ -277,14 +275,10 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
                 self.cache.insert(*id, block.clone(), self.limits.cache_bytes);
             }
         }
-        (None, Event::Fetched(first, waiters, Ok(blocks)))
+        vec![Event::Fetched(first, waiters, Ok(blocks))]
     }
 
-    fn end_read(
-        &mut self,
-        read: R,
-        outcome: Outcome<R::Output>,
-    ) -> (Option<Notice>, Event<T, W, R>) {
+    fn end_read(&mut self, read: R, outcome: Outcome<R::Output>) -> Vec<Event<T, W, R>> {
         for file in read.files() {
             let count = self.readers.remove(&file.id()).expect("A read holds its files.");
             if count > 1 {
@@ -292,28 +286,40 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
             }
         }
         match outcome {
-            Outcome::Read(result) => (None, Event::Read(read, Some(result))),
-            _ => (outcome.notice(), Event::Read(read, None)),
+            Outcome::Read(result) => vec![Event::Read(read, Some(result))],
+            _ => vec![outcome.into_failure(), Event::Read(read, None)],
         }
     }
 
-    fn end_removal(&mut self, files: Vec<FileId>, outcome: &Outcome<R::Output>) -> Option<Notice> {
-        let notice = outcome.notice();
-        if notice.is_some() {
-            self.files.extend(files.into_iter().map(|file| (file, 0)));
+    fn end_removal(
+        &mut self,
+        mut lengths: BTreeMap<FileId, u64>,
+        mut outcome: Outcome<R::Output>,
+    ) -> Vec<Event<T, W, R>> {
+        if let Outcome::Removed(mut failures) = outcome {
+            lengths.retain(|file, _| failures.contains_key(file));
+            let Some((_, error)) = failures.pop_first() else {
+                self.retry_removal_at = None;
+                return Vec::new();
+            };
+            outcome = Outcome::Failed(error);
         }
-        let had_failed = mem::replace(&mut self.has_removal_failed, notice.is_some());
-        if had_failed { None } else { notice }
+        for (file, length) in lengths {
+            // Of two removals of a file, only the first has its length.
+            let known = self.files.entry(file).or_default();
+            *known = length.max(*known);
+        }
+        let has_warned = self.retry_removal_at.is_some();
+        self.retry_removal_at = Some(self.now + self.limits.flush_pause);
+        if has_warned { Vec::new() } else { vec![outcome.into_failure()] }
     }
 }
 
 impl<O> Outcome<O> {
-    /// Returns the notice of a failure.
-    fn notice(&self) -> Option<Notice> {
-        match self {
-            Outcome::Unreadable(it) => Some(Notice::Unreadable([it.file].into(), self.reason())),
-            Outcome::Failed(_) => Some(Notice::Unusable(self.reason())),
-            _ => None,
+    fn into_failure<T, W, R: Read>(self) -> Event<T, W, R> {
+        match &self {
+            Outcome::Unreadable(why) => Event::Unreadable([(why.file, self.reason())].into()),
+            _ => Event::Warning(format!("The data files cannot be used: {}.", self.reason())),
         }
     }
 
@@ -333,13 +339,4 @@ pub fn describe(error: &files::Error) -> String {
         files::Error::Full => "the disk is full".into(),
         files::Error::Failed(why) => why.clone(),
     }
-}
-
-fn notice_of_missing(files: Vec<FileId>) -> Option<Notice> {
-    let first = files.first()?;
-    let reason = match files.len() - 1 {
-        0 => format!("the file {first} is missing"),
-        others => format!("the file {first} and {others} more are missing"),
-    };
-    Some(Notice::Unreadable(files, reason))
 }

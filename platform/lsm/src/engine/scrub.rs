@@ -15,37 +15,37 @@ use crate::tree::{File, Position, Retention, Stream, Tree, Unreadable};
 
 /// A position that owns its key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Place {
+pub struct OwnedPosition {
     key: Vec<u8>,
     revision: i64,
 }
 
 /// A read of a tree's versions that tests the checksums of its files, and measures its garbage.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Check {
+pub struct Verification {
     tree: Tree,
     retention: Retention,
-    from: Option<Place>,
+    from: Option<OwnedPosition>,
     limit: u64,
 }
 
 /// The result of a step of the scrub, or of all steps in a tree.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 #[non_exhaustive]
-pub struct Checked {
+pub struct Verified {
     /// The bytes that it has read.
     pub bytes: u64,
     /// Those among them that no read needs.
     pub garbage: u64,
-    /// The place at which the tree goes on.
-    pub next: Option<Place>,
+    /// The position at which the tree goes on.
+    pub next: Option<OwnedPosition>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Scrub<T> {
     /// The trees that are left, and the progress in the first of them.
     trees: VecDeque<T>,
-    progress: Checked,
+    progress: Verified,
     is_reading: bool,
     /// The bytes that it has read ahead of its rate.
     pub debt: u64,
@@ -53,10 +53,10 @@ pub(super) struct Scrub<T> {
     next_start: u64,
 }
 
-impl Place {
+impl OwnedPosition {
     /// Copies a position.
-    pub fn new(position: Position<'_>) -> Place {
-        Place { key: position.name.to_vec(), revision: position.revision }
+    pub fn new(position: Position<'_>) -> OwnedPosition {
+        OwnedPosition { key: position.name.to_vec(), revision: position.revision }
     }
 
     /// Returns the position.
@@ -65,49 +65,47 @@ impl Place {
     }
 }
 
-impl Check {
-    /// Creates the check of about `limit` bytes of versions, from a place or from the beginning.
-    pub fn new(tree: Tree, retention: Retention, from: Option<Place>, limit: u64) -> Check {
-        Check { tree, retention, from, limit }
+impl Verification {
+    /// Creates the read of about `limit` bytes of versions, from a position or the beginning.
+    pub fn new(
+        tree: Tree,
+        retention: Retention,
+        from: Option<OwnedPosition>,
+        limit: u64,
+    ) -> Verification {
+        Verification { tree, retention, from, limit }
     }
 }
 
-impl Read for Check {
-    type Output = Checked;
+impl Read for Verification {
+    type Output = Verified;
 
     fn files(&self) -> &[File] {
         self.tree.files()
     }
 
-    fn run(&self, files: &impl Files) -> Result<Checked, Unreadable> {
-        let from = self.from.as_ref().map_or(Position::FIRST, Place::position);
-        let mut checked = Checked::default();
+    fn run(&self, files: &impl Files) -> Result<Verified, Unreadable> {
+        let from = self.from.as_ref().map_or(Position::FIRST, OwnedPosition::position);
+        let mut verified = Verified::default();
         let mut collector = self.retention.collector(true);
         Stream::new(&self.tree, from).run(files, |version| {
-            if checked.bytes >= self.limit.max(1) {
-                checked.next = Some(Place::new(version.position()));
+            if verified.bytes >= self.limit.max(1) {
+                verified.next = Some(OwnedPosition::new(version.position()));
                 return ControlFlow::Break(());
             }
             let value_bytes = version.value().map_or(0, <[u8]>::len);
             let bytes = (size_of::<i64>() + version.key().len() + value_bytes) as u64;
-            checked.bytes += bytes;
+            verified.bytes += bytes;
             if !collector.keeps(&version) {
-                checked.garbage += bytes;
+                verified.garbage += bytes;
             }
             ControlFlow::Continue(())
         })?;
-        Ok(checked)
+        Ok(verified)
     }
 }
 
-impl<T> Scrub<T> {
-    pub fn new() -> Scrub<T> {
-        let progress = Checked::default();
-        Scrub { trees: VecDeque::new(), progress, is_reading: false, debt: 0, next_start: 0 }
-    }
-}
-
-impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
+impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     /// Begins a scrub of the trees with files, if one is due. `choose` returns a number below its
     /// argument, for the first tree: a node that restarts often must also reach the last ones.
     pub fn plan_scrub(&mut self, trees: impl Iterator<Item = T>, choose: impl FnOnce(u32) -> u32) {
@@ -122,8 +120,8 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
         }
     }
 
-    /// Begins a step if one is due. Returns its tree, and its place unless it is the first there.
-    pub fn begin_scrub_step(&mut self) -> Option<(T, Option<Place>)> {
+    /// Begins a step if one is due. Returns its tree, and its position after the first step.
+    pub fn begin_scrub_step(&mut self) -> Option<(T, Option<OwnedPosition>)> {
         let scrub = &mut self.scrub;
         if scrub.is_reading || scrub.debt >= self.limits.scrub_bytes.max(1) {
             return None;
@@ -134,7 +132,7 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
     }
 
     /// Ends a step. Returns a tree that it has finished, with the sums of its steps.
-    pub fn end_scrub_step(&mut self, step: Checked) -> Option<(T, Checked)> {
+    pub fn end_scrub_step(&mut self, step: Verified) -> Option<(T, Verified)> {
         self.counts.scrubbed_bytes += step.bytes;
         let scrub = &mut self.scrub;
         assert!(mem::take(&mut scrub.is_reading), "A step ends once.");
@@ -150,6 +148,6 @@ impl<T: Copy + Ord, W: Default, R: Read> Engine<T, W, R> {
 
     /// Ends a step whose tree is gone or cannot be read. The scrub continues with the next tree.
     pub fn skip_scrub_step(&mut self) {
-        self.end_scrub_step(Checked::default());
+        self.end_scrub_step(Verified::default());
     }
 }

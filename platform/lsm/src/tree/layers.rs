@@ -141,6 +141,13 @@ impl Tree {
         Tree { memtable: self.memtable.restricted(keys), sealed, files }
     }
 
+    /// Cuts its files down to their parts within some intervals. A file may become several parts.
+    pub fn cut_files(&mut self, kept: &[Bounds]) {
+        for file in mem::take(&mut self.files) {
+            self.files.extend(kept.iter().filter_map(|keys| file.restricted(keys)));
+        }
+    }
+
     /// Returns a key that divides the size about evenly, unless one key has most of it.
     pub fn middle(&self) -> Option<Bytes> {
         let in_memory = self.memtables().flat_map(|memtable| memtable.parts(MEMTABLE_PARTS));

@@ -2,24 +2,23 @@
 //! the power goes at any moment. Each seed draws its own limits.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::ops::ControlFlow;
 use std::panic::catch_unwind;
-use std::{iter, mem};
 
 use files::{Error, Files, Image, MemoryFiles};
-use lsm::engine::{
-    Candidate, Check, Checked, Engine, Event, Input, Job, Limits, Notice, Outcome, Read,
-};
+use lsm::drive::Mount;
+use lsm::engine::{Engine, Event, Input, Job, Limits, Outcome, Read, Verification, Verified};
 use lsm::tree::{
-    Bounds, File, FileId, Flushed, Pins, Position, Reader, Retention, Stream, Tree, Unreadable,
+    Bounds, File, FileId, FlushError, Flushed, Pins, Position, Reader, Retention, Stream, Tree,
+    Unreadable,
 };
 use model::Random;
 
 const TREES: usize = 3;
 const KEYS: u64 = 16;
 const SEEDS: u64 = 40;
-
-type Rows = BTreeMap<u8, Vec<u8>>;
+const LATEST: i64 = i64::MAX;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Mutant {
@@ -31,10 +30,31 @@ enum Mutant {
 #[derive(Clone)]
 enum Record {
     Write(u8, Option<Vec<u8>>),
+    /// Deletes the keys from one on and before another.
+    Delete(u8, u8),
+    /// Cuts a key out of the files, which may become two parts each, and writes it again.
+    Cut(u8),
     Seal(FileId),
     Flushed(Flushed),
     /// Replaces the tree by the rows of the map, as another node would.
     Repair,
+}
+
+/// A tree with its deletions, and the rows that it should have.
+#[derive(Clone, Default)]
+struct Replica {
+    tree: Tree,
+    deletions: Vec<(Bounds, i64)>,
+    rows: BTreeMap<u8, Vec<u8>>,
+}
+
+/// The events since the last start that bear on the next flush.
+#[derive(Default)]
+struct History {
+    now: u64,
+    was_merge: bool,
+    failure: Option<Error>,
+    pause_until: u64,
 }
 
 /// A read of a key in a tree, with the blocks that it has waited for.
@@ -45,8 +65,8 @@ struct Owner {
     mutant: Option<Mutant>,
     limits: Limits,
     engine: Engine<usize, Vec<Lookup>, Scan>,
-    trees: [Tree; TREES],
-    maps: [Rows; TREES],
+    history: History,
+    replicas: [Replica; TREES],
     log: Vec<(usize, Record)>,
     durable: usize,
     /// The files to remove once the log is durable.
@@ -56,14 +76,15 @@ struct Owner {
     disk: MemoryFiles,
     jobs: Vec<Job<Scan>>,
     rotten: BTreeSet<FileId>,
+    /// The files that can never be removed.
+    busy: BTreeSet<String>,
     /// The files whose last reread has met an error that passes.
     unlucky: BTreeSet<FileId>,
 }
 
 enum Scan {
-    /// Compares a tree with the rows that it had.
-    Compare(Tree, Rows),
-    Scrub(Check),
+    Compare(Replica),
+    Scrub(Verification),
 }
 
 #[test]
@@ -85,16 +106,18 @@ fn simulate(seed: u64, mutant: Option<Mutant>) {
     for _ in 0..1_000 {
         let tree = owner.draw(TREES);
         let key = owner.random.below(KEYS) as u8;
-        match owner.draw(100) {
-            0..25 => owner.write(tree, key),
-            25..33 => owner.look_up(Lookup(tree, key, Pins::new())),
-            33..36 => owner.compare(tree),
-            36..39 => _ = owner.merges.insert(tree),
-            39..52 => owner.tick(),
-            52..58 => owner.sync_log(),
-            58 => owner.restart(owner.disk.after_power_cut(&mut Random::new(seed))),
-            59 => owner.rot(),
-            60..62 => owner.disk.is_full = owner.random.chance(1, 3),
+        match owner.draw(300) {
+            0..75 => owner.write(tree, key),
+            75..77 => owner.save(tree, Record::Delete(key, key + 4)),
+            77..83 => owner.save(tree, Record::Cut(key)),
+            83..105 => owner.look_up(Lookup(tree, key, Pins::new())),
+            105..114 => owner.engine.read(Scan::Compare(owner.replicas[tree].clone())),
+            114..123 => _ = owner.merges.insert(tree),
+            123..162 => owner.tick(),
+            162..180 => owner.sync_log(),
+            180..183 => owner.restart(),
+            183..187 => owner.break_files(tree),
+            187..193 => owner.disk.is_full = owner.random.chance(1, 3),
             _ => owner.run_job(true),
         }
         owner.review();
@@ -121,8 +144,8 @@ impl Owner {
             mutant,
             limits,
             engine: Engine::new(limits),
-            trees: Default::default(),
-            maps: Default::default(),
+            history: History::default(),
+            replicas: Default::default(),
             log: Vec::new(),
             durable: 0,
             unused: Vec::new(),
@@ -131,6 +154,7 @@ impl Owner {
             disk: MemoryFiles::new(8, &Image::new()),
             jobs: Vec::new(),
             rotten: BTreeSet::new(),
+            busy: BTreeSet::new(),
             unlucky: BTreeSet::new(),
         }
     }
@@ -140,25 +164,40 @@ impl Owner {
     }
 
     fn file_ids(&self) -> BTreeSet<FileId> {
-        self.trees.iter().flat_map(Tree::files).map(File::id).collect()
+        files_of(&self.replicas).map(File::id).collect()
+    }
+
+    fn memory(&self) -> u64 {
+        self.replicas.iter().map(|it| it.tree.memory()).sum()
     }
 
     fn save(&mut self, name: usize, record: Record) {
-        let tree = &mut self.trees[name];
-        let add = |tree: &mut Tree, key: u8, value: Option<&[u8]>| {
-            tree.memtable_mut().add([(position(&[key]), value)].into_iter());
+        let Replica { tree, deletions, rows } = &mut self.replicas[name];
+        let revision = self.log.len() as i64;
+        let add = |tree: &mut Tree, key: u8, value: Option<&Vec<u8>>| {
+            let position = Position { name: &[key], revision };
+            tree.memtable_mut().add([(position, value.map(Vec::as_slice))].into_iter());
         };
+        let keys = |start: u8, end: u8| Bounds::new(vec![start].into(), Some(vec![end].into()));
         match &record {
             Record::Write(key, value) => {
-                add(tree, *key, value.as_deref());
-                self.maps[name].remove(key);
-                self.maps[name].extend(value.clone().map(|value| (*key, value)));
+                add(tree, *key, value.as_ref());
+                rows.remove(key);
+                rows.extend(value.clone().map(|value| (*key, value)));
+            }
+            Record::Delete(start, end) => {
+                deletions.push((keys(*start, *end), revision));
+                rows.retain(|key, _| !(start..end).contains(&key));
+            }
+            Record::Cut(key) => {
+                tree.cut_files(&[keys(0, *key), keys(key + 1, u8::MAX)]);
+                add(tree, *key, rows.get(key));
             }
             Record::Seal(file) => tree.seal(*file, Bounds::default()),
             Record::Flushed(flushed) => _ = tree.finish_flush(flushed),
             Record::Repair => {
                 *tree = Tree::default();
-                self.maps[name].iter().for_each(|(key, value)| add(tree, *key, Some(value)));
+                rows.iter().for_each(|(key, value)| add(tree, *key, Some(value)));
             }
         }
         self.log.push((name, record));
@@ -174,20 +213,32 @@ impl Owner {
 
     fn look_up(&mut self, Lookup(tree, key, pins): Lookup) {
         let mut reader = Reader::new(self.engine.cache(), &pins);
-        if let Ok(found) = self.trees[tree].get(position(&[key]), &mut reader) {
-            let expected = self.maps[tree].get(&key).map(Vec::as_slice);
+        let replica = &self.replicas[tree];
+        if let Ok(found) =
+            replica.tree.get(Position { name: &[key], revision: LATEST }, &mut reader)
+        {
+            let found = found.filter(|version| replica.retention().collector(true).keeps(version));
+            let expected = replica.rows.get(&key).map(Vec::as_slice);
             return assert_eq!(found.and_then(|version| version.value()), expected);
         }
         let fetch = reader.into_fetches().remove(0);
         self.engine.fetch(fetch).push(Lookup(tree, key, pins));
     }
 
-    fn compare(&mut self, tree: usize) {
-        self.engine.read(Scan::Compare(self.trees[tree].clone(), self.maps[tree].clone()));
-    }
-
-    fn rot(&mut self) {
-        self.rotten.extend(self.disk.rot(&mut self.random).and_then(|it| FileId::of_name(&it)));
+    /// Lets the files of a tree vanish or stay for ever, or lets any file rot.
+    fn break_files(&mut self, tree: usize) {
+        let files = self.replicas[tree].tree.files().iter().map(File::id);
+        match self.random.below(4) {
+            0 => {
+                self.rotten.extend(files.clone());
+                files.for_each(|file| _ = self.disk.remove(&file.name()));
+            }
+            1 => self.busy.extend(files.map(FileId::name)),
+            _ => {
+                let name = self.disk.rot(&mut self.random);
+                self.rotten.extend(name.and_then(|it| FileId::of_name(&it)));
+            }
+        }
     }
 
     fn sync_log(&mut self) {
@@ -197,33 +248,36 @@ impl Owner {
         }
     }
 
-    /// Recovers from these files, and from a log that has lost some of its last records.
-    fn restart(&mut self, image: Image) {
-        self.durable += self.draw(self.log.len() - self.durable + 1);
+    /// Cuts the power, and recovers from a log that has lost some of its last records.
+    fn restart(&mut self) {
+        let image = self.disk.take_power_cut();
+        let image = image.unwrap_or_else(|| self.disk.after_power_cut(&mut self.random));
         self.disk = MemoryFiles::new(8, &image);
-        self.trees = Default::default();
-        self.maps = Default::default();
+        self.durable += self.draw(self.log.len() - self.durable + 1);
+        self.history = History::default();
+        self.replicas = Default::default();
         self.unused.clear();
         self.jobs.clear();
         for (tree, record) in mem::take(&mut self.log).into_iter().take(self.durable) {
             self.save(tree, record);
         }
         self.engine = Engine::new(self.limits);
-        self.engine.start(self.trees.iter().flat_map(Tree::files));
+        self.engine.start(files_of(&self.replicas));
         // A failure of the first job would leave stray files until the next start.
         self.run_job(false);
     }
 
     fn tick(&mut self) {
         self.engine.tick();
+        self.history.now += 1;
         self.unused = self.engine.unused_files(self.file_ids().into_iter());
         if self.mutant == Some(Mutant::RemovesEarly) {
             self.engine.remove(mem::take(&mut self.unused));
         }
-        for repair in self.engine.next_repairs(self.trees.iter().flat_map(Tree::files)) {
+        for repair in self.engine.next_repairs(files_of(&self.replicas)) {
             let file = repair.file;
-            let has_file = |tree: &Tree| tree.files().iter().any(|it| it.id() == file);
-            let Some(tree) = self.trees.iter().position(has_file) else { continue };
+            let has_file = |it: &Replica| it.tree.files().iter().any(|it| it.id() == file);
+            let Some(tree) = self.replicas.iter().position(has_file) else { continue };
             assert!(self.rotten.contains(&file) || self.unlucky.contains(&file), "It is intact.");
             // Otherwise no other node can help.
             if self.random.chance(1, 2) {
@@ -232,37 +286,58 @@ impl Owner {
         }
         self.engine.plan_scrub(0..TREES, |count| self.random.below(count.into()) as u32);
         if let Some((tree, from)) = self.engine.begin_scrub_step() {
-            let check = Check::new(self.trees[tree].clone(), retention(), from, 100);
-            self.engine.read(Scan::Scrub(check));
+            let replica = &self.replicas[tree];
+            let step = Verification::new(replica.tree.clone(), replica.retention(), from, 100);
+            self.engine.read(Scan::Scrub(step));
         }
+        // The last step may have begun early, and has less than 200 bytes.
+        let allowed = (self.history.now + 1) * self.limits.scrub_bytes + 200;
+        assert!(self.engine.counts().scrubbed_bytes <= allowed, "The scrub is too fast.");
     }
 
     fn review(&mut self) {
-        let memory = self.trees.iter().map(Tree::memory).sum();
+        let memory = self.memory();
+        let History { now, was_merge, failure, pause_until } = &mut self.history;
         self.engine.review_congestion(memory);
-        let candidates = (0..TREES).map(|it| Candidate::new(it, self.trees[it].memory(), 0));
-        let merges = self.merges.iter().copied();
-        let Some(plan) = self.engine.next_flush(memory, candidates, merges) else { return };
-        if plan.input == Input::AllFiles {
+        let must_wait = memory > self.limits.congestion_bytes && *failure != Some(Error::Full);
+        assert_eq!(self.engine.is_congested(), must_wait);
+        assert_eq!(self.engine.is_stuck(), must_wait && failure.is_some());
+
+        let largest = || (0..TREES).max_by_key(|it| self.replicas[*it].tree.memory());
+        let merge_after = |after| self.merges.iter().copied().find(|it| Some(*it) > after);
+        let plan = self.engine.next_flush(memory, largest, merge_after);
+        let due = [memory > self.limits.flush_bytes, !self.merges.is_empty()];
+        let may_begin = self.engine.flushing_tree().is_none() && now >= pause_until;
+        assert_eq!(plan.is_some(), may_begin && due.contains(&true));
+        let Some(mut plan) = plan else { return };
+        let is_merge = plan.input == Input::AllFiles;
+        let must_take_turns = failure.is_some() && due == [true, true];
+        assert!(!must_take_turns || is_merge != *was_merge, "One kind of flush starves.");
+        *was_merge = is_merge;
+        if is_merge {
             self.merges.remove(&plan.tree);
+            plan.input = [Input::AllFiles, Input::SoundFiles][self.draw(2)];
         }
+
         self.last_file += 1;
         self.save(plan.tree, Record::Seal(FileId(self.last_file)));
-        let tree = &self.trees[plan.tree];
-        let suspects = tree.files().iter().filter(|file| self.engine.is_suspect(file.id()));
-        let suspects = Vec::from_iter(suspects.map(|file| file.id().name()));
-        let flush = self.engine.begin_flush(plan, tree, retention());
+        let replica = &self.replicas[plan.tree];
+        let files = replica.tree.files().iter().map(File::id);
+        let suspects = Vec::from_iter(files.filter(|file| self.engine.is_suspect(*file)));
+        let flush = self.engine.begin_flush(plan, &replica.tree, replica.retention());
+        if plan.input == Input::AllFiles {
+            assert!(flush.whole_retention().is_some(), "A merge leaves a file out.");
+        } else if !suspects.is_empty() {
+            let mut disk = self.disk.clone();
+            suspects.iter().for_each(|file| _ = disk.remove(&file.name()));
+            if let Err(FlushError::Read(why)) = flush.run(&mut disk) {
+                assert!(!suspects.contains(&why.file), "A flush reads a suspect file.");
+            }
+        }
         match self.mutant {
             Some(Mutant::SkipsSync) => flush.skip_sync(),
             Some(Mutant::DropsRemovals) => flush.pretend_to_be_whole(),
             _ => {}
-        }
-        if !suspects.is_empty() {
-            let mut disk = self.disk.clone();
-            suspects.iter().for_each(|name| disk.remove(name).unwrap());
-            if let Err(lsm::tree::FlushError::Read(why)) = flush.run(&mut disk) {
-                assert!(!suspects.contains(&why.file.name()), "A flush reads a suspect file.");
-            }
         }
     }
 
@@ -283,56 +358,76 @@ impl Owner {
         let outcome = match fails {
             true if job.changes_files() => Outcome::Failed(Error::Failed("I/O error".into())),
             true => job.run(&mut MemoryFiles::new(8, &Image::new())),
+            false if matches!(job, Job::Remove(_) | Job::RemoveOrphans(_)) => self.remove(&job),
             false => job.run(&mut self.disk),
         };
         if crashes {
-            let cut = self.disk.take_power_cut();
-            let image = cut.unwrap_or_else(|| self.disk.after_power_cut(&mut self.random));
-            return self.restart(image);
+            return self.restart();
         }
+        self.disk.take_power_cut();
         match (&job, &outcome) {
             (Job::Reread(file, _), _) if fails => _ = self.unlucky.insert(*file),
-            (Job::Tidy(_), Outcome::Tidied(missing)) => assert_eq!(missing, &[]),
+            (_, Outcome::Missing(ids)) => assert!(ids.iter().all(|it| self.rotten.contains(it))),
+            (Job::Flush(_), Outcome::Flushed(..)) => self.history.failure = None,
+            (Job::Flush(_), Outcome::Failed(error)) => {
+                self.history.failure = Some(error.clone());
+                self.history.pause_until = self.history.now + self.limits.flush_pause;
+            }
             (_, Outcome::Unreadable(why)) if !fails && !self.rotten.contains(&why.file) => {
                 let is_needed = matches!(job, Job::Read(_)) || self.file_ids().contains(&why.file);
                 assert!(!is_needed, "{why}");
             }
             _ => {}
         }
-        self.end_job(job, outcome);
+        let could_write = !matches!(outcome, Outcome::Failed(_));
+        let flushing = self.engine.flushing_tree();
+        for event in self.engine.end_job(job, outcome) {
+            if let Event::FlushFailed { postponed_merge } = event {
+                assert_eq!(postponed_merge.is_some(), self.history.was_merge && !could_write);
+                self.merges.extend(postponed_merge.and(flushing));
+            }
+            self.handle(event);
+        }
     }
 
-    fn end_job(&mut self, job: Job<Scan>, outcome: Outcome<Checked>) {
-        let is_full = outcome == Outcome::Failed(Error::Full);
-        let (notice, event) = self.engine.end_job(job, outcome);
-        if let Some(Notice::Unreadable(files, _)) = notice
-            && self.file_ids().contains(&files[0])
-        {
-            self.engine.suspect(files[0]);
-        }
+    /// Runs a removal on a drive with the same names, which keeps the busy files.
+    fn remove(&mut self, job: &Job<Scan>) -> Outcome<Verified> {
+        let mut mount = Mount::default();
+        let names = self.disk.list().unwrap();
+        names.iter().for_each(|name| mount.create(name).unwrap());
+        mount.with(|drive| drive.busy.clone_from(&self.busy));
+        let outcome = job.run(&mut mount);
+        let removed = names.iter().filter(|name| mount.read(name, 0, 0).is_err());
+        removed.for_each(|name| self.disk.remove(name).unwrap());
+        outcome
+    }
+
+    fn handle(&mut self, event: Event<usize, Vec<Lookup>, Scan>) {
         match event {
-            Event::Flushed(tree, flushed, _) => {
-                self.engine.review_congestion(u64::MAX);
-                assert!(self.engine.is_congested() && !self.engine.is_stuck());
-                self.save(tree, Record::Flushed(flushed));
+            Event::Unreadable(reasons) => {
+                for (file, why) in reasons {
+                    assert!(why.contains(&file.name()), "The reason for {file} is: {why}.");
+                    if self.file_ids().contains(&file) {
+                        self.engine.suspect(file);
+                    }
+                }
             }
-            Event::FlushFailed | Event::MergePostponed(_) => {
-                self.engine.review_congestion(u64::MAX);
-                assert!(!(is_full && self.engine.is_congested()), "Deletions must get through.");
-            }
-            Event::Fetched(_, lookups, Ok(blocks)) => {
+            Event::Flushed { tree, flushed, .. } => self.save(tree, Record::Flushed(flushed)),
+            Event::Fetched((file, _), lookups, blocks)
+                if blocks.is_ok() || !self.engine.is_suspect(file) =>
+            {
                 for mut lookup in lookups {
-                    lookup.2.extend(blocks.iter().cloned());
+                    lookup.2.extend(blocks.iter().flatten().cloned());
                     self.look_up(lookup);
                 }
             }
-            Event::Read(Scan::Scrub(_), Some(checked)) => _ = self.engine.end_scrub_step(checked),
+            Event::Read(Scan::Scrub(_), Some(step)) => _ = self.engine.end_scrub_step(step),
             Event::Read(Scan::Scrub(_), None) => self.engine.skip_scrub_step(),
             _ => {}
         }
     }
 
-    /// Ends all faults. Only the scrub reads, and yet all damage and all garbage must go.
+    /// Ends all faults but busy files. Only the scrub reads, yet all damage and garbage must go.
     fn rest(&mut self) {
         self.disk.is_full = false;
         for _ in 0..200 {
@@ -343,26 +438,27 @@ impl Owner {
                 self.run_job(false);
             }
         }
-        for (tree, rows) in self.trees.iter().zip(&self.maps) {
-            Scan::Compare(tree.clone(), rows.clone()).run(&self.disk).unwrap();
+        for replica in &self.replicas {
+            Scan::Compare(replica.clone()).run(&self.disk).unwrap();
         }
-        assert_eq!(
-            self.disk.list().unwrap(),
-            Vec::from_iter(self.file_ids().into_iter().map(FileId::name))
-        );
-        assert!(self.trees.iter().map(Tree::memory).sum::<u64>() <= self.limits.flush_bytes);
+        let used = BTreeSet::from_iter(self.file_ids().into_iter().map(FileId::name));
+        for name in self.disk.list().unwrap() {
+            assert!(used.contains(&name) || self.busy.contains(&name), "{name} stays.");
+        }
+        assert!(self.engine.file_lengths().all(|length| length > 0));
+        assert!(self.memory() <= self.limits.flush_bytes);
         assert!(self.merges.is_empty() && !self.engine.is_congested());
-        assert_eq!(self.engine.suspect_files(), 0);
+        assert_eq!(self.engine.suspect_count(), 0);
     }
 }
 
 impl Read for Scan {
-    type Output = Checked;
+    type Output = Verified;
 
     fn files(&self) -> &[File] {
         match self {
-            Scan::Compare(tree, _) => tree.files(),
-            Scan::Scrub(check) => check.files(),
+            Scan::Compare(replica) => replica.tree.files(),
+            Scan::Scrub(step) => step.files(),
         }
     }
 
@@ -370,26 +466,31 @@ impl Read for Scan {
         matches!(self, Scan::Scrub(_))
     }
 
-    fn run(&self, files: &impl Files) -> Result<Checked, Unreadable> {
-        let (tree, expected) = match self {
-            Scan::Compare(tree, rows) => (tree, rows),
-            Scan::Scrub(check) => return check.run(files),
+    fn run(&self, files: &impl Files) -> Result<Verified, Unreadable> {
+        let replica = match self {
+            Scan::Compare(replica) => replica,
+            Scan::Scrub(step) => return step.run(files),
         };
-        let mut rows = Rows::new();
-        Stream::new(tree, Position::FIRST).run(files, |version| {
-            rows.extend(version.value().map(|value| (version.key()[0], value.to_vec())));
+        let retention = replica.retention();
+        let mut collector = retention.collector(true);
+        let mut rows = BTreeMap::new();
+        Stream::new(&replica.tree, Position::FIRST).run(files, |version| {
+            if collector.keeps(&version) {
+                rows.extend(version.value().map(|value| (version.key()[0], value.to_vec())));
+            }
             ControlFlow::Continue(())
         })?;
-        assert_eq!(&rows, expected);
-        Ok(Checked::default())
+        assert_eq!(rows, replica.rows);
+        Ok(Verified::default())
     }
 }
 
-/// Returns the position of a key. All versions have one revision, so the newest layer counts.
-fn position(name: &[u8]) -> Position<'_> {
-    Position { name, revision: 0 }
+impl Replica {
+    fn retention(&self) -> Retention {
+        Retention::new(LATEST, self.deletions.iter().cloned())
+    }
 }
 
-fn retention() -> Retention {
-    Retention::new(0, iter::empty())
+fn files_of(replicas: &[Replica]) -> impl Iterator<Item = &File> {
+    replicas.iter().flat_map(|replica| replica.tree.files())
 }

@@ -206,7 +206,7 @@ impl<D: Disk> Served for StoredNode<D> {
     }
 
     fn take_work(&mut self, has_idle_thread: bool) -> Option<Work<D>> {
-        let job = self.node.next_job(has_idle_thread)?;
+        let job = self.node.engine.next_job(has_idle_thread)?;
         Some(Work { job, outcome: None, disk: self.disk.clone() })
     }
 

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
 
 use crate::locality::Locality;
-use crate::names::{CommitId, Contender, RangeId, Token, TransactionId, Verdict};
-use crate::range::{RangeCommand, RangePart, Settled, Writes};
+use crate::names::{CommitId, Contender, RangeId, Token, TransactionId};
+use crate::range::{RangeCommand, RangePart, Settled, Verdict, Writes};
 use crate::registry::Member;
 use crate::routes::Route;
 use crate::spans::{Key, Shown};

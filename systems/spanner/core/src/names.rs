@@ -1,4 +1,4 @@
-//! The names of ranges, transactions and commits.
+//! The names of ranges, transactions and commits, and the ages of transactions.
 
 use core::fmt::{self, Display};
 
@@ -52,18 +52,6 @@ pub struct CommitId {
 /// transaction that loses its locks and takes them again gets another token.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Token(pub RangeId, pub u64, pub u64);
-
-/// Prints the outcome of a commit.
-pub struct Verdict(pub Option<Timestamp>);
-
-impl Display for Verdict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(at) => write!(f, "committed at {}", at.0),
-            None => f.write_str("aborted"),
-        }
-    }
-}
 
 impl Display for TransactionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

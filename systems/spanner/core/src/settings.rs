@@ -215,16 +215,11 @@ impl Settings {
         self.memory_bytes / 16 * 3
     }
 
-    /// Returns their size above which the node takes no more data.
-    pub(crate) fn congestion_bytes(&self) -> u64 {
-        self.memory_bytes / 4
-    }
-
     pub(crate) fn storage_limits(&self) -> Limits {
         let mut limits = Limits::default();
         limits.flush_bytes = self.memtable_bytes();
-        limits.urgent_bytes = self.memtable_bytes().midpoint(self.congestion_bytes());
-        limits.congestion_bytes = self.congestion_bytes();
+        limits.congestion_bytes = self.memory_bytes / 4;
+        limits.urgent_bytes = limits.flush_bytes.midpoint(limits.congestion_bytes);
         limits.cache_bytes = self.memory_bytes / 8 * 3;
         limits.block_bytes = self.block_bytes;
         limits.similar_files = self.batches.layers - 1;

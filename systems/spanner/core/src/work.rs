@@ -10,7 +10,7 @@ use core::hash::{Hash, Hasher};
 use bytes::Bytes;
 use files::Files;
 use groups::PartRequest;
-use lsm::engine::{self, Check, Checked, describe};
+use lsm::engine::{self, Verification, Verified, describe};
 use lsm::tree::{Fetch, File, Flush, Position, Tree, Unreadable};
 use model::NodeId;
 
@@ -57,7 +57,7 @@ pub struct Work {
 }
 
 /// One of the trees of a node.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(crate) struct TreeName {
     pub range: RangeId,
     pub tree: TreeId,
@@ -70,9 +70,9 @@ pub(crate) enum FileRead {
     /// Makes a part of a transfer with about this many bytes.
     Export(Box<PartRequest<Range>>, usize),
     Offer(Box<Offer>),
-    Scrub(Box<Check>),
+    Scrub(Box<Verification>),
     /// Reads all files of a range whose leader is about to freeze it.
-    CheckForMerge(RangeId, Box<Check>),
+    CheckForMerge(RangeId, Box<Verification>),
     Staged(Box<StagedRead>),
 }
 
@@ -102,7 +102,7 @@ pub(crate) enum ReadResult {
     Exported(RangePart, Option<Bytes>),
     Offered(Vec<RangePart>),
     Sliced(Slice),
-    Checked(Checked),
+    Verified(Verified),
 }
 
 impl Directory {
@@ -170,7 +170,7 @@ impl engine::Read for FileRead {
             }
             FileRead::Offer(it) => ReadResult::Offered(it.range.read_parts(it.part_bytes, files)?),
             FileRead::Scrub(it) | FileRead::CheckForMerge(_, it) => {
-                ReadResult::Checked(it.run(files)?)
+                ReadResult::Verified(it.run(files)?)
             }
             FileRead::Staged(read) => ReadResult::Sliced(read.staged.read(read.limit, files)?),
         })

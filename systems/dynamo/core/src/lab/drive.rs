@@ -115,9 +115,9 @@ impl Drive {
         let was_idle = self.jobs.is_empty();
         loop {
             let readers = self.jobs.iter().filter(|job| !job.changes_files()).count();
-            let Some(job) = node.next_job(readers < READERS) else { break };
+            let Some(job) = node.engine.next_job(readers < READERS) else { break };
             // The first start has nothing to tidy, and stories need not show that.
-            if !(self.written.is_empty() && job == Job::Tidy(BTreeSet::new())) {
+            if !(self.written.is_empty() && job == Job::RemoveOrphans(BTreeSet::new())) {
                 self.jobs.push(job);
             }
         }

@@ -6,7 +6,7 @@ use core::ops::{ControlFlow, RangeInclusive};
 
 use files::Files;
 use lsm::table::{Block, Cache};
-use lsm::tree::{BlockId, File, Pins, Reader, Tree, Version};
+use lsm::tree::{BlockId, Bounds, Pins, Reader, Tree, Version};
 use serde::{Deserialize, Serialize};
 
 use super::rows;
@@ -117,24 +117,11 @@ impl Inspection {
     }
 }
 
-/// Returns the files of a tree without their rows at some places. A file may become two parts.
-pub(super) fn cut(tree: &Tree, first: u64, last: u64) -> Vec<File> {
-    let before = first.checked_sub(1).map(|place| rows::bounds(0, place));
-    let after = last.checked_add(1).map(|place| rows::bounds(place, u64::MAX));
-    let mut parts = Vec::new();
-    for layer in tree.files().iter().map(Tree::of_file) {
-        for keys in before.iter().chain(&after) {
-            parts.extend_from_slice(layer.restricted(keys).files());
-        }
-    }
-    parts
-}
-
 /// Returns the hole of a block in a tree of one file, and the block's last row unless it is the
 /// index. The hole begins with the row before the block, after which a scan reads the block.
 fn locate<'a>(layer: &Tree, index: Option<&'a Block>, block: BlockId) -> (Hole, Option<&'a [u8]>) {
     const FIRST_ENTRY: usize = 1;
-    let (first, last) = places_of(layer);
+    let (first, last) = places_of(layer.files()[0].keys());
     let mut hole = Hole { block, first, last };
     let Some(index) = index else { return (hole, None) };
     let is_earlier = |entry| index.entry(entry).is_ok_and(|(bytes, _)| bytes.start < block.1);
@@ -147,18 +134,13 @@ fn locate<'a>(layer: &Tree, index: Option<&'a Block>, block: BlockId) -> (Hole, 
     (hole, Some(name))
 }
 
-/// Returns the first and the last place of a tree of one file, by bisection and without a read.
-fn places_of(layer: &Tree) -> (u64, u64) {
-    let has_any = |first, last| !layer.restricted(&rows::bounds(first, last)).files().is_empty();
-    let mut first = 0;
-    let mut last = 0;
-    for bit in (0..u64::BITS).rev().map(|shift| 1 << shift) {
-        if !has_any(0, (first | bit) - 1) {
-            first |= bit;
-        }
-        if has_any(last | bit, u64::MAX) {
-            last |= bit;
-        }
-    }
-    (first, last)
+/// Returns the first and the last place of a file's rows.
+fn places_of(keys: &Bounds) -> (u64, u64) {
+    let last = match keys.end.as_deref() {
+        // A cut ends a file before a place. Otherwise the file ends after a row.
+        Some(place) if place.len() == size_of::<u64>() => rows::place_of(place) - 1,
+        Some(name) => rows::place_of(name),
+        None => u64::MAX,
+    };
+    (rows::place_of(&keys.start), last)
 }

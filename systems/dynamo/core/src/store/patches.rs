@@ -14,9 +14,9 @@ use lsm::tree::{File, FileId, Unreadable};
 use model::Fingerprint;
 use serde::{Deserialize, Serialize};
 
-use super::holes::{self, Hole};
+use super::holes::Hole;
 use super::totals::{Measure, Totals};
-use super::{Replica, Slot, Snapshot, State};
+use super::{Replica, Slot, Snapshot, State, rows};
 
 /// The end of all rows in files at some places. The keys that could be read there are dirty.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -69,8 +69,9 @@ impl Replica {
     pub(super) fn patch(&mut self, Patch { first, last, dot, states }: &Patch) {
         self.generation += 1;
         let layers = &mut self.layers;
-        let parts = holes::cut(&layers.tree, *first, *last);
-        layers.tree.set_files(parts);
+        let before = first.checked_sub(1).map(|place| rows::bounds(0, place));
+        let after = last.checked_add(1).map(|place| rows::bounds(place, u64::MAX));
+        layers.tree.cut_files(&Vec::from_iter(before.into_iter().chain(after)));
         layers.condemned =
             layers.condemned.iter().flat_map(|hole| rest_of(*hole, *first, *last)).collect();
         layers.is_miscounted = true;

@@ -4,7 +4,7 @@ use std::mem;
 
 use model::NodeId;
 
-use crate::stored::{Cluster, Disk, FAILING, NODES};
+use crate::stored::{Cluster, Disk, NODES};
 
 const KEYS: usize = 200;
 const MEMORY_BYTES: u64 = 8_000;
@@ -42,14 +42,12 @@ fn change(cluster: &mut Cluster, copies: u8) {
 
 /// Changes a byte in each file of a node with at least 1,000 bytes, at a percentage of its length.
 fn damage(node: NodeId, percent: usize) {
-    Disk(node).with(|image| {
-        let mut large = image.values_mut().filter(|content| content.len() >= 1_000).peekable();
-        assert!(large.peek().is_some());
-        for content in large {
-            let offset = content.len() * percent / 100;
-            content[offset] ^= 1;
-        }
-    });
+    let mut large = Disk(node).with(|image| image.clone());
+    large.retain(|_, content| content.len() >= 1_000);
+    assert!(!large.is_empty());
+    for (name, content) in large {
+        Disk(node).mount().with(|drive| drive.flip(&name, content.len() * percent / 100));
+    }
 }
 
 #[track_caller]
@@ -183,13 +181,13 @@ fn the_last_copies_of_writes_outlast_read_errors_and_missing_files() {
     cluster.stop(&[C]);
     change(&mut cluster, 2);
     cluster.stop(&[A, B]);
-    FAILING.set(vec![A]);
+    Disk(A).mount().with(|drive| drive.fails_reads = true);
     let files = Disk(B).with(mem::take);
     cluster.start(&NODES);
     cluster.run(45_000);
     assert_eq!(cluster.sum("lossy_repairs"), 0);
     assert!(cluster.warnings.contains(&"last_copy".into()));
-    FAILING.take();
+    Disk(A).mount().with(|drive| drive.fails_reads = false);
     Disk(B).with(|image| image.extend(files));
     wait_for_repairs(&mut cluster, &[]);
     assert_eq!(values_everywhere(&mut cluster), Vec::from_iter((0..KEYS).map(changed)));

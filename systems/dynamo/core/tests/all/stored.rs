@@ -12,7 +12,8 @@ use dynamo::ring::Ring;
 use dynamo::roster::{Description, Member, Roster, Stage};
 use dynamo::store::Record;
 use dynamo::{Node, StoredNode, Work};
-use files::{Error, Files, Image, Space};
+use files::Error;
+use lsm::drive::Mount;
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use served::{Connection, Input, Output, Served, Work as _};
 
@@ -22,9 +23,7 @@ pub const NODES: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
 const DEADLINE: u64 = 120_000;
 
 thread_local! {
-    static IMAGES: RefCell<[Image; 3]> = RefCell::default();
-    /// The nodes whose reads fail, although their files are intact.
-    pub static FAILING: RefCell<Vec<NodeId>> = RefCell::default();
+    static MOUNTS: RefCell<[Mount; 3]> = RefCell::default();
 }
 
 /// The files of one node. All that is written is durable.
@@ -80,15 +79,19 @@ fn describe(node: NodeId) -> Description {
 }
 
 impl Disk {
-    pub fn with<T>(self, change: impl FnOnce(&mut Image) -> T) -> T {
-        IMAGES.with_borrow_mut(|images| change(&mut images[self.0.index()]))
+    pub fn mount(self) -> Mount {
+        MOUNTS.with_borrow(|mounts| mounts[self.0.index()].clone())
+    }
+
+    pub fn with<T>(self, change: impl FnOnce(&mut BTreeMap<String, Bytes>) -> T) -> T {
+        self.mount().with(|drive| change(&mut drive.files))
     }
 }
 
 impl Cluster {
     /// Returns nodes that are ready. Their memory holds a few keys.
     pub fn new(memory_bytes: u64) -> Cluster {
-        IMAGES.take();
+        MOUNTS.take();
         let settings = Settings {
             layout: Layout::SMALL,
             memory_bytes,
@@ -263,63 +266,9 @@ impl Cluster {
 }
 
 impl dynamo::Disk for Disk {
-    type Files = Disk;
+    type Files = Mount;
 
-    fn open(&self, _: bool) -> Result<Disk, Error> {
-        Ok(*self)
-    }
-}
-
-impl Files for Disk {
-    fn list(&self) -> Result<Vec<String>, Error> {
-        Ok(self.with(|image| image.keys().cloned().collect()))
-    }
-
-    fn create(&mut self, name: &str) -> Result<(), Error> {
-        self.with(|image| image.insert(name.into(), Vec::new()));
-        Ok(())
-    }
-
-    fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
-        if FAILING.with_borrow(|nodes| nodes.contains(&self.0)) {
-            return Err(Error::Failed("Too many open files".into()));
-        }
-        self.with(|image| {
-            let rest = image.get(name).ok_or(Error::Missing)?.get(offset as usize..);
-            Ok(rest.map(|rest| rest[..length.min(rest.len())].to_vec()).unwrap_or_default())
-        })
-    }
-
-    fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
-        self.with(|image| {
-            let content = image.get_mut(name).ok_or(Error::Missing)?;
-            assert_eq!(content.len() as u64, offset, "A tree only appends.");
-            content.extend(bytes);
-            Ok(())
-        })
-    }
-
-    fn remove(&mut self, name: &str) -> Result<(), Error> {
-        self.with(|image| image.remove(name).map(drop).ok_or(Error::Missing))
-    }
-
-    fn sync(&mut self, _: &str) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn sync_name(&mut self, _: &str) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn truncate(&mut self, _: &str, _: u64) -> Result<(), Error> {
-        unreachable!("A tree shortens no file.")
-    }
-
-    fn rename(&mut self, _: &str, _: &str) -> Result<(), Error> {
-        unreachable!("A tree renames no file.")
-    }
-
-    fn space(&self) -> Result<Space, Error> {
-        Ok(Space::default())
+    fn open(&self, _: bool) -> Result<Mount, Error> {
+        Ok(self.mount())
     }
 }

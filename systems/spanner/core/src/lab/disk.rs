@@ -5,21 +5,22 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
 use bytes::Bytes;
-use files::{Error, Files, Image, MemoryFiles, Space};
 use groups::Machine;
+use lsm::drive::Mount;
 use lsm::table::Cache;
-use lsm::tree::{FileId, Missing, Pins, Position, Reader};
+use lsm::tree::{FileId, Pins, Position, Reader};
 use model::{NodeId, Out};
 use served::Work as _;
 use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
 use super::server::Server;
-use crate::range::{Change, Portion, Range, Staged, Version, write_file};
+use crate::range::{Change, Range, Staged, Version};
 use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
 
@@ -44,48 +45,32 @@ pub(super) struct Drive {
     unlinked: BTreeMap<FileId, bool>,
 }
 
-/// A job's view of a drive.
-struct View<'a> {
-    drive: &'a Drive,
-    has_rot: bool,
-    is_full: bool,
-    /// The new content of each file that it has changed, or `None` if that is removed.
-    changes: BTreeMap<String, Option<Vec<u8>>>,
-}
-
 thread_local! {
     /// The files of the survivor that this thread examines within one step.
-    static COPY: RefCell<MemoryFiles> = RefCell::new(MemoryFiles::new(1, &Image::new()));
+    static COPY: RefCell<Mount> = RefCell::default();
 }
 
-/// The disk of a node whose server runs the jobs itself, on its own drive.
-struct NoDisk;
+/// The disk of that survivor. No other node opens it, because its server runs the jobs itself.
+struct CopyDisk;
 
-impl Disk for NoDisk {
-    type Files = MemoryFiles;
+impl Disk for CopyDisk {
+    type Files = Mount;
 
-    fn open(_: &[u8], _: bool) -> Result<MemoryFiles, Error> {
-        Err(Error::Missing)
+    fn open(_: &[u8], _: bool) -> Result<Mount, files::Error> {
+        Ok(COPY.with_borrow(Mount::clone))
     }
 }
 
 /// Returns the directory of a server's node.
 pub(super) fn directory() -> Directory {
-    Directory::new::<NoDisk>(Bytes::new())
+    Directory::new::<CopyDisk>(Bytes::new())
 }
 
 impl Drive {
     /// Returns a directory with a copy of the files, for a survivor. The next call replaces them.
     pub(super) fn snapshot(&self) -> Directory {
-        let image = self.files.iter().map(|(name, content)| (name.clone(), content.to_vec()));
-        COPY.set(MemoryFiles::new(1, &image.collect()));
-        let mut directory = directory();
-        directory.loader.read = |_, tree, from, limit| {
-            let portion = COPY.with_borrow(|files| Portion::of_tree(tree, from, limit, files));
-            portion.map_err(|why| why.to_string())
-        };
-        directory.loader.write = |_, flush| COPY.with_borrow_mut(|files| write_file(flush, files));
-        directory
+        COPY.set(self.view());
+        directory()
     }
 
     pub(super) fn recover(&mut self, name: String, content: Option<Bytes>) {
@@ -118,7 +103,7 @@ impl Drive {
 
     /// Returns whether a replica can read all its versions, despite the rot.
     pub(super) fn is_sound(&self, range: &Range) -> bool {
-        let view = View { drive: self, has_rot: true, is_full: false, changes: BTreeMap::new() };
+        let view = self.rotten_view();
         let mut streams = range.trees().map(|(_, it)| lsm::tree::Stream::new(it, Position::FIRST));
         self.rot.is_empty()
             || streams.all(|mut it| it.run(&view, |_| ControlFlow::Continue(())).is_ok())
@@ -146,16 +131,23 @@ impl Drive {
     /// earlier records of the log.
     fn needed_file(&self, job: &Job) -> Option<FileId> {
         let Job::Remove(files) = job else { return None };
-        let mut existing = files.iter().filter(|file| self.files.contains_key(&file.name()));
+        let mut existing = files.keys().filter(|file| self.files.contains_key(&file.name()));
         existing.find(|file| self.unlinked.get(file) != Some(&true)).copied()
     }
 
     /// Returns the time of a key's latest version if it has a value.
     pub(super) fn written_at(&self, range: &Range, key: &[u8]) -> Option<Timestamp> {
-        self.read(|cache, pins| {
-            let mut reader = Reader::new(cache, pins);
-            (range.written_at(key, &mut reader), reader.into_fetches())
-        })
+        let no_cache = Cache::default();
+        let mut pins = Pins::new();
+        loop {
+            let mut reader = Reader::new(&no_cache, &pins);
+            if let Ok(time) = range.written_at(key, &mut reader) {
+                return time;
+            }
+            for fetch in reader.into_fetches() {
+                pins.extend(fetch.run(&self.view()).expect("A replica has all its files."));
+            }
+        }
     }
 
     /// Returns the versions of a replica that a read may need, and its staged writes.
@@ -179,25 +171,17 @@ impl Drive {
         staged.read(usize::MAX, &self.view()).expect("A replica has all its files.").changes
     }
 
-    /// Returns the files without their rot.
-    pub(super) fn view(&self) -> impl Files {
-        View { drive: self, has_rot: false, is_full: false, changes: BTreeMap::new() }
+    /// Returns a copy of the files without their rot. It shares their bytes.
+    pub(super) fn view(&self) -> Mount {
+        let view = Mount::default();
+        view.with(|copy| copy.files.clone_from(&self.files));
+        view
     }
 
-    fn read<T>(
-        &self,
-        attempt: impl Fn(&Cache<FileId>, &Pins) -> (Result<T, Missing>, Vec<lsm::tree::Fetch>),
-    ) -> T {
-        let mut pins = Pins::new();
-        loop {
-            let (result, fetches) = attempt(&Cache::default(), &pins);
-            if let Ok(result) = result {
-                return result;
-            }
-            for fetch in fetches {
-                pins.extend(fetch.run(&self.view()).expect("A replica has all its files."));
-            }
-        }
+    fn rotten_view(&self) -> Mount {
+        let view = self.view();
+        view.with(|copy| self.rot.iter().for_each(|(name, offset)| copy.flip(name, *offset)));
+        view
     }
 }
 
@@ -257,10 +241,9 @@ impl Server {
             out.indicate(Response::Misstates(text));
         }
         let is_full = work.is_ordered() && !self.is_resting && out.choose(FULL_DISK_ODDS) == 1;
-        let mut view =
-            View { drive: &self.drive, has_rot: true, is_full, changes: BTreeMap::new() };
+        let mut view = self.drive.rotten_view();
+        view.with(|copy| copy.capacity = is_full.then_some(0));
         work.outcome = Some(work.job.run(&mut view));
-        let changes = view.changes;
         if let (Job::Read(FileRead::Export(..)), Some(Outcome::Unreadable(why))) =
             (&work.job, &work.outcome)
             && self.node.as_ref().is_some_and(|node| has_last_copy(node, why.file))
@@ -272,8 +255,12 @@ impl Server {
         {
             self.drive.unlinked.insert(flush.id(), true);
         }
-        for (name, content) in changes {
-            let content = content.map(Bytes::from);
+        // A file is written once, so only its creation and its removal change it.
+        let files = view.with(|copy| mem::take(&mut copy.files));
+        let removed = self.drive.files.keys().filter(|name| !files.contains_key(*name));
+        let created = files.keys().filter(|name| !self.drive.files.contains_key(*name));
+        for name in Vec::from_iter(removed.chain(created).cloned()) {
+            let content = files.get(&name).cloned();
             self.drive.recover(name.clone(), content.clone());
             out.save(Record::File(name, content));
         }
@@ -284,67 +271,5 @@ impl Server {
             out.set(Timer::Job(*next), Duration::ZERO..LONGEST_JOB);
         }
         self.with_node(out, |node, out| node.end_work(work, out));
-    }
-}
-
-impl Files for View<'_> {
-    fn list(&self) -> Result<Vec<String>, Error> {
-        Ok(self.drive.files.keys().cloned().collect())
-    }
-
-    fn create(&mut self, name: &str) -> Result<(), Error> {
-        self.changes.insert(name.into(), Some(Vec::new()));
-        Ok(())
-    }
-
-    fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
-        let content = self.drive.files.get(name).ok_or(Error::Missing)?;
-        let rest = content.get(offset as usize..).unwrap_or_default();
-        let mut bytes = rest[..length.min(rest.len())].to_vec();
-        let rotten = self.drive.rot.get(name).and_then(|at| at.checked_sub(offset as usize));
-        if let Some(byte) = rotten.and_then(|at| bytes.get_mut(at))
-            && self.has_rot
-        {
-            *byte ^= 1;
-        }
-        Ok(bytes)
-    }
-
-    fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
-        let content = self.changes.get_mut(name).and_then(Option::as_mut).ok_or(Error::Missing)?;
-        assert!(offset == content.len() as u64, "A file is written once, from its beginning.");
-        if self.is_full {
-            return Err(Error::Full);
-        }
-        content.extend_from_slice(bytes);
-        Ok(())
-    }
-
-    fn truncate(&mut self, _: &str, _: u64) -> Result<(), Error> {
-        unreachable!("A file is written once.")
-    }
-
-    fn sync(&mut self, _: &str) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn rename(&mut self, _: &str, _: &str) -> Result<(), Error> {
-        unreachable!("A file keeps its name.")
-    }
-
-    fn remove(&mut self, name: &str) -> Result<(), Error> {
-        if !self.drive.files.contains_key(name) {
-            return Err(Error::Missing);
-        }
-        self.changes.insert(name.into(), None);
-        Ok(())
-    }
-
-    fn sync_name(&mut self, _: &str) -> Result<(), Error> {
-        Ok(())
-    }
-
-    fn space(&self) -> Result<Space, Error> {
-        unreachable!("The node leaves that to its disk guard.")
     }
 }

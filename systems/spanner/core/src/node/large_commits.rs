@@ -50,7 +50,7 @@ impl Node {
             return;
         }
         let limit = MAX_SLICES.min(self.local.settings.batches.pieces);
-        let is_short_of_memory = self.store.is_short_of_memory;
+        let is_short_of_memory = self.engine.is_short_of_memory();
         loop {
             let LargeCommits { waiting, running, turns, .. } = &mut self.large_commits;
             running.retain(|id| self.leaders.get(id).is_some_and(Leader::is_unstaging));

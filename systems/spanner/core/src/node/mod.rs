@@ -48,6 +48,7 @@ pub struct Node {
     pub(crate) groups: Groups<Range>,
     pub(crate) store: Store,
     engine: Engine,
+    /// Its own counts. [`Node::counts`] adds those of the engine.
     counts: Counts,
     pub(crate) local: Local,
     stage: Stage,

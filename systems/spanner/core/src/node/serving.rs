@@ -18,7 +18,7 @@ impl Served for Node {
         let (mut report, counts) = (self.member.report(), self.counts());
         let waits = self.upkeep.busy.iter().filter_map(|id| self.leaders.get(id));
         let waits = waits.map(|leader| leader.waits(&self.local).count() as u64).sum();
-        let damaged = self.engine.suspect_files() as u64;
+        let damaged = self.engine.suspect_count() as u64;
         let gauges = [
             ("ranges", "The ranges of the cluster.", self.local.routes.all().len() as u64),
             ("replicas", "The replicas on this node.", self.groups.count() as u64),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{Holding, RangePart, Settled, Target, weight_of_locks};
-use crate::names::{CommitId, Contender, RangeId, TransactionId, Verdict};
+use crate::names::{CommitId, Contender, RangeId, TransactionId};
 use crate::spans::{ITEM_BYTES, Key, Keys, between, widen};
 
 /// Writes in the order of their keys, each key once. They take effect after the clears.
@@ -147,6 +147,18 @@ impl Display for RangeCommand {
             RangeCommand::Pin => f.write_str("pin"),
             RangeCommand::Freeze(_) => f.write_str("freeze"),
             RangeCommand::Absorb(_) => f.write_str("absorb"),
+        }
+    }
+}
+
+/// Prints the outcome of a commit.
+pub struct Verdict(pub Option<Timestamp>);
+
+impl Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(at) => write!(f, "committed at {}", at.0),
+            None => f.write_str("aborted"),
         }
     }
 }

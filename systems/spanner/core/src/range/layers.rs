@@ -7,7 +7,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::iter;
 
-use lsm::engine::{Check, Place};
+use lsm::engine::{OwnedPosition, Verification};
 use lsm::tree::{Bounds, File, FileId, Flushed, Retention, Tree};
 use serde::{Deserialize, Serialize};
 use spanner_keys::Span;
@@ -18,8 +18,11 @@ use crate::names::CommitId;
 use crate::spans::Keys;
 
 /// One of the trees of a replica. The variants are in the order of its parts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 pub enum TreeId {
+    #[default]
     Versions,
     Staged(CommitId),
 }
@@ -45,9 +48,9 @@ impl Range {
         Retention::new(revision_of(self.head.horizon), clears)
     }
 
-    /// Returns the check of about `limit` bytes of its versions.
-    pub(crate) fn check(&self, from: Option<Place>, limit: u64) -> Box<Check> {
-        Box::new(Check::new(self.versions.clone(), self.retention(), from, limit))
+    /// Returns the verification of about `limit` bytes of its versions.
+    pub(crate) fn check(&self, from: Option<OwnedPosition>, limit: u64) -> Box<Verification> {
+        Box::new(Verification::new(self.versions.clone(), self.retention(), from, limit))
     }
 
     /// Lets a sweep over the memtable begin.

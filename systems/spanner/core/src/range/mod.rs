@@ -23,7 +23,7 @@ use lsm::tree::{FileId, Tree};
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
-pub use command::{Change, Preparation, RangeCommand, Writes};
+pub use command::{Change, Preparation, RangeCommand, Verdict, Writes};
 pub use evidence::Trace;
 pub use layers::TreeId;
 pub use loader::{Loader, Rewriter, file_of, write_file};

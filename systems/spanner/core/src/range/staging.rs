@@ -83,10 +83,7 @@ impl Staged {
         for change in applied {
             self.tree.memtable_mut().remove(position(&change.key, STAGED_AT));
         }
-        let mut stored = Tree::default();
-        stored.set_files(self.tree.files().to_vec());
-        let later = stored.restricted(&Bounds::new(rest.clone(), None));
-        self.tree.set_files(later.files().to_vec());
+        self.tree.cut_files(&[Bounds::new(rest.clone(), None)]);
     }
 }
 

@@ -236,10 +236,10 @@ fn garbage_leaves_the_disk_after_failures_to_merge_and_to_remove() {
         assert_eq!(used(0), before, "A part of a file takes the room that the log needs.");
     }
     with_drive(0, |drive| drive.capacity = None);
-    with_drive(0, |drive| drive.keeps_files = true);
+    with_drive(0, |drive| drive.busy.extend(drive.files.keys().cloned()));
     cluster.until("the rest is in a new file", |_| used(0) > before);
     cluster.run_for(2_000);
-    with_drive(0, |drive| drive.keeps_files = false);
+    with_drive(0, |drive| drive.busy.clear());
     cluster.until("the old file is gone", |_| used(0) < before / 2);
     assert_eq!(count_rows(&mut cluster, 0), 5);
 }

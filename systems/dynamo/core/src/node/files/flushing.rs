@@ -7,7 +7,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use dynamo_types::eviction::Policy;
-use lsm::engine::{Candidate, Input, Limits, Plan};
+use lsm::engine::{Input, Limits, Plan};
 use lsm::tree::{File, FileId};
 use model::Out;
 
@@ -154,19 +154,20 @@ impl Node {
     /// Continues after a flush, which may have failed.
     pub(super) fn end_flush(&mut self, out: &mut Out<Self>) {
         self.files.flushes.needs_review = true;
-        if self.review_congestion() && !self.engine.is_congested() {
+        let was_congested = self.engine.is_congested();
+        self.review_congestion();
+        if was_congested && !self.engine.is_congested() {
             self.resume_loading(out);
         }
         self.continue_repair(out);
     }
 
-    /// Returns whether congestion begins or ends.
-    fn review_congestion(&mut self) -> bool {
+    fn review_congestion(&mut self) {
         let flushable = self.store.sizes().flushable;
         let flushes = &mut self.files.flushes;
         flushes.least_flushable = flushes.least_flushable.min(flushable);
         let inherited = flushes.least_flushable.saturating_sub(self.settings.dirty_bytes());
-        self.engine.review_congestion((flushable - inherited) as u64)
+        self.engine.review_congestion((flushable - inherited) as u64);
     }
 
     fn next_flush(&self) -> Option<Plan<Partition>> {
@@ -176,14 +177,17 @@ impl Node {
             let divisor = if self.is_pulling(partition) { PULLED_DIVISOR } else { 1 };
             (partition, replica.sizes().flushable / divisor)
         });
+        let (largest, weight) = weights.max_by_key(|(_, weight)| *weight)?;
         // A replica that is too large counts as full memory. But a node whose keys fit into their
         // share never needs a file.
-        let is_one_too_large = trees > 0 && weights.clone().any(|(_, it)| it > MAX_SEALED_BYTES);
-        let memory = if is_one_too_large { u64::MAX } else { flushable as u64 };
-        let candidates = weights.map(|(at, weight)| Candidate::new(at, weight as u64, 0));
-        let sound = replicas.filter(|(partition, _)| !self.is_damaged(**partition));
-        let merges = sound.filter(|(at, it)| self.needs_whole_merge(**at, it)).map(|(at, _)| *at);
-        self.engine.next_flush(memory, candidates, merges)
+        let is_too_large = trees > 0 && weight > MAX_SEALED_BYTES;
+        let memory = if is_too_large { u64::MAX } else { flushable as u64 };
+        let merge_after = |after| {
+            let later = replicas.clone().filter(|(partition, _)| Some(**partition) > after);
+            let mut sound = later.filter(|(partition, _)| !self.is_damaged(**partition));
+            sound.find(|(at, it)| self.needs_whole_merge(**at, it)).map(|(partition, _)| *partition)
+        };
+        self.engine.next_flush(memory, || Some(largest), merge_after)
     }
 
     fn needs_whole_merge(&self, partition: Partition, replica: &Replica) -> bool {
@@ -215,7 +219,7 @@ impl Node {
         let replica = &self.store.replicas()[&partition];
         // The seal has changed the sizes.
         let is_merge = self.needs_whole_merge(partition, replica);
-        plan.input = if is_merge { Input::AllFiles } else { Input::SimilarFiles };
+        plan.input = if is_merge { Input::SoundFiles } else { Input::SimilarFiles };
         let flush = self.engine.begin_flush(plan, &replica.layers.tree, rows::latest_rows());
         match self.mutant {
             Some(Mutant::DropsRemovals) => flush.pretend_to_be_whole(),

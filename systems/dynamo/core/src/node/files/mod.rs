@@ -46,11 +46,9 @@ mod sweeping;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
-use lsm::engine::{self, Event, Notice};
+use lsm::engine::{self, Event};
 use model::{NodeId, Out};
 use served::Output;
 
@@ -101,42 +99,31 @@ impl Node {
         self
     }
 
-    /// Returns the next job. One that only reads needs an idle thread.
-    pub(crate) fn next_job(&mut self, has_idle_thread: bool) -> Option<Job> {
-        self.engine.next_job(has_idle_thread)
-    }
-
     /// Continues after a job.
     pub(crate) fn end_job(&mut self, job: Job, outcome: Outcome, out: &mut Out<Self>) {
         self.begin_step(out);
         self.submit_gathered(out);
         let is_outdated = matches!(&job, Job::Read(scan) if self.is_outdated(scan));
-        let (notice, event) = self.engine.end_job(job, outcome);
-        match notice {
-            Some(Notice::Unreadable(files, why)) if !is_outdated => {
-                files.into_iter().for_each(|file| self.note_damage(file, &why, out));
+        for event in self.engine.end_job(job, outcome) {
+            match event {
+                Event::Unreadable(files) if !is_outdated => {
+                    files.into_iter().for_each(|(file, why)| self.note_damage(file, &why, out));
+                }
+                Event::Warning(text) => {
+                    out.indicate(Output::Warning { event: "files".into(), text })
+                }
+                Event::Flushed { tree, flushed, .. } => {
+                    self.save_layering(tree, Layering::Flushed(flushed), out);
+                    self.end_flush(out);
+                }
+                Event::FlushFailed { .. } => self.end_flush(out),
+                Event::Fetched((file, _), lookups, blocks) => {
+                    self.end_fetch(file, lookups, blocks.ok(), out);
+                }
+                Event::Read(scan, _) if is_outdated => self.end_scan(*scan, None, out),
+                Event::Read(scan, scanned) => self.end_scan(*scan, scanned, out),
+                _ => {}
             }
-            Some(Notice::Unwritable(why)) => {
-                let keys = "Its keys stay in the log and in memory";
-                warn(format!("a data file cannot be written: {why}. {keys}"), out);
-            }
-            Some(Notice::Unusable(why)) => {
-                warn(format!("the data files cannot be used: {why}"), out);
-            }
-            _ => {}
-        }
-        match event {
-            Event::Flushed(partition, flushed, _) => {
-                self.save_layering(partition, Layering::Flushed(flushed), out);
-                self.end_flush(out);
-            }
-            Event::FlushFailed | Event::MergePostponed(_) => self.end_flush(out),
-            Event::Fetched((file, _), lookups, blocks) => {
-                self.end_fetch(file, lookups, blocks.ok(), out);
-            }
-            Event::Read(scan, _) if is_outdated => self.end_scan(*scan, None, out),
-            Event::Read(scan, scanned) => self.end_scan(*scan, scanned, out),
-            _ => {}
         }
     }
 
@@ -199,8 +186,4 @@ impl Node {
     fn save_layering(&mut self, partition: Partition, step: Layering, out: &mut Out<Self>) {
         self.save(Record::Layering(partition, Box::new(step)), out);
     }
-}
-
-fn warn(text: String, out: &mut Out<Node>) {
-    out.indicate(Output::Warning { event: "files".into(), text });
 }

@@ -162,7 +162,7 @@ impl Node {
                 return self.begin_round(true, out);
             }
         }
-        if self.engine.flushed_tree() == Some(step.partition) {
+        if self.engine.flushing_tree() == Some(step.partition) {
             return;
         }
         let keys = keys_in(step.answers.iter().map(|(_, it)| it), step.question.last);

@@ -1,7 +1,7 @@
 //! Reads the files of all replicas in the background, so that damage shows while the other replicas
 //! are still sound.
 
-use lsm::engine::{Checked, Place};
+use lsm::engine::{OwnedPosition, Verified};
 use model::Out;
 
 use super::scans::Purpose;
@@ -42,9 +42,9 @@ impl Node {
 
     /// Ends a step that has read some bytes. Its replica goes on at a place, if there is one.
     pub(super) fn note_scrubbed(&mut self, bytes: u64, next: Option<u64>) {
-        let mut step = Checked::default();
+        let mut step = Verified::default();
         step.bytes = bytes;
-        step.next = next.map(|place| Place::new(rows::position(&place.to_be_bytes())));
+        step.next = next.map(|place| OwnedPosition::new(rows::position(&place.to_be_bytes())));
         self.engine.end_scrub_step(step);
     }
 

@@ -14,9 +14,10 @@
 //! hands its leaderships over.
 
 use alloc::vec::Vec;
+use core::ops::Bound::{Excluded, Unbounded};
 
 use groups::Groups;
-use lsm::engine::{Candidate, Input, Plan};
+use lsm::engine::{Input, Plan};
 use lsm::tree::{Bounds, FileId, Flushed, Retention, Tree};
 use model::Out;
 
@@ -29,6 +30,10 @@ use crate::work::TreeName;
 
 /// The memory is counted again whenever this share of it may have been added.
 const COUNT_DIVISOR: u64 = 256;
+
+/// Of the memtables with this share of the largest one, the one that is longest unchanged is
+/// flushed. The halves that a sequential load leaves behind are among them.
+const CANDIDATE_DIVISOR: u64 = 3;
 
 /// The bytes that a file takes in a checkpoint, about.
 const FILE_RECORD_BYTES: u64 = 1 << 10;
@@ -113,10 +118,10 @@ impl Node {
     }
 
     fn review_congestion(&mut self, out: &mut Out<Node>) {
-        let store = &mut self.store;
-        store.is_short_of_memory = store.memory > self.local.settings.congestion_bytes();
-        self.groups.set_short_of_memory(store.is_short_of_memory, out);
-        if !self.engine.review_congestion(store.memory) {
+        let was_congested = self.engine.is_congested();
+        self.engine.review_congestion(self.store.memory);
+        self.groups.set_short_of_memory(self.engine.is_short_of_memory(), out);
+        if self.engine.is_congested() == was_congested {
             return;
         }
         self.groups.set_congested(self.engine.is_congested());
@@ -134,14 +139,20 @@ impl Node {
         } else if self.store.merging.is_empty() {
             return None;
         }
-        self.store.merging.retain(|id| self.groups.get(*id).is_some());
-        let candidates = trees(&self.groups).map(|(name, range, tree)| {
-            let head = &range.head;
-            let changed = if name.tree == TreeId::Versions { head.changed } else { head.closed };
-            Candidate::new(name, tree.memory(), changed.0)
-        });
-        let merges = self.store.merging.iter().map(|id| TreeName::versions(*id));
-        self.engine.next_flush(self.store.memory, candidates, merges)
+        let to_shrink = || {
+            let largest = trees(&self.groups).map(|(.., tree)| tree.memory()).max()?.max(1);
+            let large =
+                trees(&self.groups).filter(|(.., it)| CANDIDATE_DIVISOR * it.memory() >= largest);
+            let oldest = large.min_by_key(|(name, Range { head, .. }, _)| {
+                if name.tree == TreeId::Versions { head.changed } else { head.closed }
+            });
+            oldest.map(|(name, ..)| name)
+        };
+        self.engine.next_flush(self.store.memory, to_shrink, |after| {
+            let start = after.map_or(Unbounded, |tree| Excluded(tree.range));
+            let mut later = self.store.merging.range((start, Unbounded)).copied();
+            later.find(|id| self.groups.get(*id).is_some()).map(TreeName::versions)
+        })
     }
 
     fn next_file(&mut self) -> FileId {

@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use lsm::engine::Checked;
+use lsm::engine::Verified;
 use lsm::tree::FileId;
 use model::Out;
 
@@ -31,6 +31,7 @@ impl Node {
     /// Continues the sweeps, and begins those that are due among some replicas. A sweep ends with
     /// the decision whether the files are worth a merge.
     pub(in crate::node) fn tick_sweeps(&mut self, visited: &[RangeId]) {
+        self.store.merging.retain(|id| self.groups.get(*id).is_some());
         self.merge_if_nearly_full(visited);
         let is_due = |id: &&RangeId| {
             self.groups.get(**id).is_some_and(|group| group.machine().head.sweep.is_some())
@@ -64,8 +65,8 @@ impl Node {
         self.engine.read(FileRead::Scrub(group.machine().check(from, limit)));
     }
 
-    pub(super) fn end_scrub_step(&mut self, step: Checked) {
-        if let Some((tree, Checked { bytes, garbage, .. })) = self.engine.end_scrub_step(step)
+    pub(super) fn end_scrub_step(&mut self, step: Verified) {
+        if let Some((tree, Verified { bytes, garbage, .. })) = self.engine.end_scrub_step(step)
             && (GARBAGE_DIVISOR * garbage > bytes || (garbage > 0 && self.is_nearly_full()))
         {
             self.store.merging.insert(tree.range);
@@ -83,8 +84,8 @@ impl Node {
     fn merge_if_nearly_full(&mut self, visited: &[RangeId]) {
         let store = &self.store;
         // Each merge needs room for its file, so they do not pile up.
-        let is_busy = self.engine.flushed_tree().is_some() || !store.merging.is_empty();
-        if !self.is_nearly_full() || is_busy || self.engine.suspect_files() > 0 {
+        let is_busy = self.engine.flushing_tree().is_some() || !store.merging.is_empty();
+        if !self.is_nearly_full() || is_busy || self.engine.suspect_count() > 0 {
             return;
         }
         let is_due = |range: &Range| {

@@ -29,12 +29,10 @@ mod repair;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
-use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use lsm::engine::{Event, Notice};
+use lsm::engine::Event;
 use lsm::tree::FileId;
 use model::Out;
 use served::Output;
@@ -60,8 +58,6 @@ pub(crate) struct Store {
     counted_at: u64,
     /// The bytes that they had logged at the last early trim of their logs.
     trimmed_at: u64,
-    /// Whether the memtables exceed their limit. That is congestion, unless the disk is full.
-    pub is_short_of_memory: bool,
     /// The number of seals since the start.
     seals: u32,
     /// The replicas whose memtables are being swept.
@@ -107,34 +103,31 @@ impl Node {
     /// Continues after a job.
     pub(crate) fn end_work(&mut self, work: Work, out: &mut Out<Node>) {
         let outcome = work.outcome.expect("Work comes back after it has run.");
-        let (notice, event) = self.engine.end_job(work.job, outcome);
-        match notice {
-            Some(Notice::Unreadable(files, why)) => self.note_damage(&files, &why, out),
-            Some(Notice::Intact(file)) => {
-                warn(format!("The file {file} can be read again, and is intact."), out);
-            }
-            Some(Notice::Unwritable(why)) => {
-                let rows = "Its rows stay in the log and in memory";
-                warn(format!("A data file cannot be written: {why}. {rows}."), out);
-            }
-            Some(Notice::Unusable(why)) => {
-                warn(format!("The data files cannot be used: {why}."), out);
-            }
-            _ => {}
-        }
-        match event {
-            Event::Flushed(_, flushed, retention) => self.end_flush(flushed, retention, out),
-            Event::MergePostponed(file) => self.store.merging.extend(self.replicas_with_seal(file)),
-            Event::Fetched(first, ranges, Ok(blocks)) => {
-                let (_, block) = &blocks[0];
-                for range in ranges {
-                    self.with_leader(range, out, |leader, _| leader.take_block(first, block));
+        for event in self.engine.end_job(work.job, outcome) {
+            match event {
+                Event::Unreadable(files) => self.note_damage(&files, out),
+                Event::Warning(text) => {
+                    out.indicate(Output::Warning { event: "files".into(), text })
                 }
-                self.take_stale_block(first, block, out);
+                Event::Flushed { flushed, retention, .. } => {
+                    self.end_flush(flushed, retention, out)
+                }
+                Event::FlushFailed { postponed_merge: Some(seal) } => {
+                    self.store.merging.extend(self.replicas_with_seal(seal))
+                }
+                Event::Fetched(first, ranges, Ok(blocks)) => {
+                    let (_, block) = &blocks[0];
+                    for range in ranges {
+                        self.with_leader(range, out, |leader, _| leader.take_block(first, block));
+                    }
+                    self.take_stale_block(first, block, out);
+                }
+                Event::Fetched(first, ranges, Err(why)) => {
+                    self.fail_fetch(first, ranges, &why, out)
+                }
+                Event::Read(read, result) => self.end_read(read, result, out),
+                _ => {}
             }
-            Event::Fetched(first, ranges, Err(why)) => self.fail_fetch(first, ranges, &why, out),
-            Event::Read(read, result) => self.end_read(read, result, out),
-            _ => {}
         }
     }
 
@@ -149,7 +142,7 @@ impl Node {
                 // Harmless to forget: it states only what a log has committed.
                 out.send(leader, Message::Request(range, None, request));
             }
-            (FileRead::Scrub(_), Some(ReadResult::Checked(step))) => self.end_scrub_step(step),
+            (FileRead::Scrub(_), Some(ReadResult::Verified(step))) => self.end_scrub_step(step),
             (FileRead::Scrub(_), _) => self.engine.skip_scrub_step(),
             (FileRead::CheckForMerge(id, _), Some(_)) => {
                 self.with_leader(id, out, |leader, cx| leader.note_sound_files(cx));
@@ -163,8 +156,4 @@ impl Node {
             (FileRead::Export(..) | FileRead::Offer(_) | FileRead::CheckForMerge(..), _) => {}
         }
     }
-}
-
-fn warn(text: String, out: &mut Out<Node>) {
-    out.indicate(Output::Warning { event: "files".into(), text });
 }

@@ -9,7 +9,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use lsm::engine::Repair;
@@ -21,7 +21,7 @@ use crate::names::RangeId;
 use crate::node::Node;
 use crate::settings::Ticks;
 
-/// The attempts after which the only replica takes a file for sound again.
+/// The attempts after which the only replica treats a file as intact again.
 const LONE_ATTEMPTS: u64 = 10;
 
 /// The entries that the successor of a damaged leader may lack.
@@ -50,7 +50,7 @@ impl Node {
         if repairs.is_empty() {
             return;
         }
-        let mut holders = self.replicas_with(&Vec::from_iter(repairs.iter().map(|it| it.file)));
+        let mut holders = self.replicas_with(repairs.iter().map(|it| it.file));
         let mut attempts = BTreeMap::new();
         for Repair { file, attempt, .. } in repairs {
             let ranges = holders.remove(&file).unwrap_or_default();
@@ -70,15 +70,20 @@ impl Node {
     }
 
     /// Begins the repair of the replicas with some files, if there still are any.
-    pub(super) fn note_damage(&mut self, files: &[FileId], why: &str, out: &mut Out<Node>) {
+    pub(super) fn note_damage(&mut self, reasons: &BTreeMap<FileId, String>, out: &mut Out<Node>) {
         let mut ranges = BTreeSet::new();
-        for (file, holders) in self.replicas_with(files) {
+        for (file, holders) in self.replicas_with(reasons.keys().copied()) {
             if self.engine.suspect(file) {
+                self.store.failed_fetches.remove(&file);
                 ranges.extend(holders);
             }
         }
         if ranges.is_empty() {
             return;
+        }
+        let mut why = reasons.values().next().expect("A range has one of the files.").clone();
+        if reasons.len() > 1 {
+            why += &format!(", like {} more", reasons.len() - 1);
         }
         let mut names =
             Vec::from_iter(ranges.iter().take(MAX_NAMED_RANGES).map(RangeId::to_string)).join(", ");
@@ -154,7 +159,7 @@ impl Node {
     }
 
     /// Returns the replicas of those among some files that have any.
-    fn replicas_with(&self, files: &[FileId]) -> BTreeMap<FileId, Vec<RangeId>> {
+    fn replicas_with(&self, files: impl Iterator<Item = FileId>) -> BTreeMap<FileId, Vec<RangeId>> {
         let files = BTreeSet::from_iter(files);
         let mut holders = BTreeMap::<FileId, Vec<RangeId>>::new();
         for (id, _, range) in self.replicas() {
