@@ -91,12 +91,21 @@ fn a_released_span_leaves_only_the_earlier_span_that_it_has_covered() {
 
 #[test]
 fn a_late_release_spares_a_lock_that_is_needed_again() {
+    deliver_late("Unlock", Request::Unlock);
+}
+
+#[test]
+fn a_late_downgrade_spares_a_lock_that_is_needed_again() {
+    deliver_late("Downgrade", Request::Downgrade);
+}
+
+fn deliver_late(message: &str, request: fn(Transaction, u64) -> Request) {
     let mut cluster = two_ranges(None);
     let holder = patient(&mut cluster);
     let mark = mark(&mut cluster, 2);
     cluster.get(2, exclusive(holder), "a");
-    cluster.hold("Unlock");
-    cluster.submit(2, Request::Unlock(holder, mark));
+    cluster.hold(message);
+    cluster.submit(2, request(holder, mark));
     cluster.run_for(50);
     cluster.get(2, exclusive(holder), "a");
     let late = cluster.take_held();
@@ -122,27 +131,6 @@ fn a_downgrade_admits_a_reader_and_no_writer() {
     assert_eq!(value(cluster.finish(waiter)).as_deref(), Some("0"));
     assert!(cluster.call(1, commit(reader, Vec::new())).is_ok());
     assert!(!is_free(&mut cluster, "z", Lock::Exclusive));
-}
-
-#[test]
-fn a_late_downgrade_spares_a_lock_that_is_needed_again() {
-    let mut cluster = two_ranges(None);
-    let holder = patient(&mut cluster);
-    let mark = mark(&mut cluster, 2);
-    cluster.get(2, exclusive(holder), "a");
-    cluster.hold("Downgrade");
-    cluster.submit(2, Request::Downgrade(holder, mark));
-    cluster.run_for(50);
-    cluster.get(2, exclusive(holder), "a");
-    let late = cluster.take_held();
-    assert!(!late.is_empty());
-    // The second copy meets a leader that has inherited the lock.
-    for leaders in [&[][..], &[1, 0]] {
-        leaders.iter().for_each(|leader| cluster.lead("", *leader));
-        cluster.deliver(&late);
-        cluster.run_for(50);
-        assert!(!is_free(&mut cluster, "a", Lock::Shared));
-    }
 }
 
 #[test]

@@ -79,12 +79,8 @@ fn a_node_that_lacks_a_range_refuses() {
 
 #[test]
 fn all_ranges_go_back_to_the_end_of_one_that_lags() {
-    let mut cluster = two_ranges(None);
-    cluster.run_for(600);
-    let range = cluster.routes(0)[1].range;
-    cluster.hold(&format!(">n2 {range} "));
     // As with a value of a sequence and its row, no log shows that the second needs the first.
-    cluster.write(0, vec![put("z", "1")]);
+    let mut cluster = with_missed_write();
     cluster.write(0, vec![put("a", "1")]);
     cluster.write(0, vec![put("b", "2"), put("y", "2")]);
     cluster.run_for(100);
@@ -225,11 +221,7 @@ fn a_checkpoint_of_format_2_shows_that_its_last_commit_is_whole() {
 
 #[test]
 fn a_review_learns_which_keys_may_lag() {
-    let mut cluster = two_ranges(None);
-    cluster.run_for(600);
-    let range = cluster.routes(0)[1].range;
-    cluster.hold(&format!(">n2 {range} "));
-    cluster.write(0, vec![put("z", "1")]);
+    let mut cluster = with_missed_write();
     cluster.write(0, vec![put("a", "1")]);
     cluster.run_for(100);
     let outcome = cluster.take_over_reviewed(2, |rows| {
