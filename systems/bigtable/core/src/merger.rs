@@ -1,4 +1,7 @@
 //! Merges memtables and runs into SSTables, one file at a time and on another thread.
+//!
+//! [`lsm::tree::Flush`] waits for a local disk, picks versions and writes one file. A merger pauses
+//! while GFS brings a file, folds the edits of each row, and writes a run of many files.
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;

@@ -9,6 +9,8 @@
 //!
 //! The last file of the newest log stays. Its name shows a restored lock service to be too old
 //! before that repeats a session.
+//!
+//! Servers share files, so none can decide their removal by itself as [`lsm::engine`] does.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;

@@ -3,6 +3,9 @@
 //! The halves of a split share the files and the redo point, so the tablet serves throughout. For a
 //! move, the server compacts the memtable, stops serving, compacts the rest, and releases the
 //! tablet. For a merge it releases both, and the master joins their rows in METADATA.
+//!
+//! [`lsm::engine`] runs one flush at a time, and commits it to a local log. Here compactions
+//! overlap, the master commits them, and GFS scrubs and repairs their files.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
