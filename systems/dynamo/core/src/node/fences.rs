@@ -35,6 +35,8 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::iter;
+use core::ops::Bound::{Excluded, Unbounded};
 
 use bytes::Bytes;
 use dynamo_types::commands::{self, Evidence};
@@ -135,9 +137,9 @@ impl PendingFences {
 
     /// Iterates over one request for each key.
     pub fn batches(&self) -> impl Iterator<Item = Batch> {
-        let mut last = None;
-        let firsts =
-            self.unstored.iter().filter(move |((key, _), _)| last.replace(key) != Some(key));
+        let firsts = iter::successors(self.unstored.first_key_value(), |((key, _), _)| {
+            self.unstored.range((Excluded((key.clone(), u64::MAX)), Unbounded)).next()
+        });
         firsts.filter_map(|((key, tag), fence)| self.batch(key, *tag, fence.consistency))
     }
 }
@@ -159,16 +161,7 @@ fn created_kinds(action: &Action) -> BTreeSet<Kind> {
     if action.commands().iter().any(|words| commands::is_writing_script(words)) {
         return BTreeSet::from(Kind::TYPES);
     }
-    let mut kinds = BTreeSet::new();
-    for words in action.commands().iter().filter(|words| commands::grows(words)) {
-        kinds.insert(match commands::all().find(|(_, it)| commands::is(&words[0], it.name)) {
-            Some(("string" | "bitmap", _)) => Kind::String,
-            Some(("hash", _)) => Kind::Hash,
-            Some(("set", _)) => Kind::Set,
-            Some(("sorted-set", _)) => Kind::SortedSet,
-            Some(("list", _)) => Kind::List,
-            _ => return BTreeSet::from(Kind::TYPES),
-        });
-    }
-    kinds
+    let growing = action.commands().iter().filter(|words| commands::grows(words));
+    let kinds: Option<_> = growing.map(|words| commands::created_kind(&words[0])).collect();
+    kinds.unwrap_or_else(|| BTreeSet::from(Kind::TYPES))
 }

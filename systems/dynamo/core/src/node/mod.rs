@@ -8,7 +8,7 @@
 //! executes the request, and has the change stored on W |
 //! | coordinator of a listing | `listings.rs` | lists a replica that has all that R nodes have |
 //! | replica | `replicas.rs` | answers the coordinator, and takes its repairs |
-//! | home | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
+//! | primary | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
 //! | holder of a large key | `transfers/` | sends and merges it in parts |
 //! | owner of files | `files/` | keeps in files the keys that exceed its memory |
 //! | member | `members.rs`, `removal.rs` | gossips the roster, and detects failures |
@@ -16,13 +16,13 @@
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
 //! Redis. Otherwise it has several, and their writes merge.
 //!
-//! A stand-in keeps a replica of a partition like any other. That replica is the paper's *hint*:
-//! the homes fetch it by anti-entropy, and the stand-in drops it once all of them have. The same
-//! steps move data when members join and leave.
+//! A fallback node keeps a replica of a partition like any other. That replica is the paper's
+//! *hint*: the primaries fetch it by anti-entropy, and the fallback node drops it once all of them
+//! have. The same steps move data when members join and leave.
 //!
-//! Why R + W > N holds while the ring changes: a strict quorum counts only complete homes that have
-//! the coordinator's view. A new home becomes complete once it has fetched from every member, each
-//! after that member knew the new view. From then on, no quorum of an older view can form.
+//! Why R + W > N holds while the ring changes: a strict quorum counts only complete primaries that
+//! have the coordinator's view. A new primary becomes complete once it has fetched from every
+//! member, each after that member knew the new view. No quorum of an older view can then form.
 //!
 //! Every message with a dot waits for the disk, so that a crash never makes a node use a dot again.
 
@@ -164,7 +164,7 @@ impl Default for Settings {
 /// A node of Dynamo.
 ///
 /// Invariants after the start: `ring` is that of the store's roster, and `peers` has its other
-/// members. The node has a replica of each partition whose home it is, and no other is complete.
+/// members. The node has a replica of each partition whose primary it is, and no other is complete.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node {
     me: NodeId,
@@ -234,7 +234,7 @@ pub struct Node {
     unsendable: BTreeMap<Key, u64>,
     /// The repairs that may be in flight.
     sent_repairs: BTreeMap<(NodeId, Key), replicas::SentRepair>,
-    /// The bytes of its replicas of other homes at the last tick, and those saved in this step.
+    /// The bytes of its hints at the last tick, and those saved in this step.
     hint_bytes: usize,
     saved_bytes: usize,
     exchanges: BTreeMap<NodeId, anti_entropy::Exchange>,
@@ -362,7 +362,7 @@ impl Node {
         Actor::new(self.me.0, if self.is(Mutant::SameActor) { 0 } else { random(out) })
     }
 
-    /// Gives new actors to the replicas that a function chooses by whether this node is their home.
+    /// Gives new actors to the replicas that a function chooses by whether it is their primary.
     fn replace_actors(&mut self, is_chosen: impl Fn(bool) -> bool, out: &mut Out<Self>) {
         let all = self.store.replicas().keys().copied();
         for partition in Vec::from_iter(all.filter(|it| is_chosen(self.ring.is_home(self.me, *it))))

@@ -19,10 +19,10 @@ impl Served for Node {
     fn report(&self) -> Report {
         let (mut keys, mut hints, mut unsettled, mut filling) = (0, 0, 0, 0);
         for (partition, replica) in self.store.replicas() {
-            let (is_home, counts) = (self.ring.is_home(self.me, *partition), replica.counts());
-            *(if is_home { &mut keys } else { &mut hints }) += counts.0 as u64;
+            let (is_primary, counts) = (self.ring.is_home(self.me, *partition), replica.counts());
+            *(if is_primary { &mut keys } else { &mut hints }) += counts.0 as u64;
             unsettled += counts.1 as u64;
-            filling += u64::from(is_home && !replica.header().is_complete);
+            filling += u64::from(is_primary && !replica.header().is_complete);
         }
         let roster = self.store.roster();
         let suspected = roster.holders().filter(|node| !self.can_reach(*node)).count() as u64;
@@ -104,7 +104,7 @@ impl Node {
 
     /// Returns why the next node must not be stopped yet.
     fn problem(&self, is_filling: bool) -> Option<&'static str> {
-        // A member that leaves keeps its copies until their new homes have them.
+        // A member that leaves keeps its copies until their new primaries have them.
         let is_handover = self.store.roster().members().any(|(_, it)| it.stage == Stage::Leaving)
             && self.exchanges.keys().all(|node| self.can_reach(*node));
         if !self.reaches_write_quorum() {

@@ -59,4 +59,4 @@ pub use restore::SIBLINGS_CURSOR;
 pub use scan::{CURSOR_SHIFT, Scan, matches};
 pub use scripts::{is_script, is_writing_script, script};
 pub use steps::Call;
-pub use table::{all, find, grows, writes};
+pub use table::{all, created_kind, find, grows, writes};

@@ -8,30 +8,46 @@ use super::{
     algebra, bits, claims, fence, geo, hashes, hyperloglog, keys, lists, queues, restore, scripts,
     sets, sort, sorted_sets, sources, streams, strings, subsequence, transfers, usage,
 };
+use crate::entry::Kind;
 
-/// The commands with the names of their groups in Redis' manual. The search is linear, so the most
-/// frequent ones come first.
-const GROUPS: &[(&str, &[Command])] = &[
-    ("string", strings::COMMANDS),
-    ("generic", keys::COMMANDS),
-    ("hash", hashes::COMMANDS),
-    ("list", lists::COMMANDS),
-    ("set", sets::COMMANDS),
-    ("sorted-set", sorted_sets::COMMANDS),
-    ("string", transfers::STRINGS),
-    ("list", queues::LISTS),
-    ("sorted-set", queues::SORTED_SETS),
-    ("set", algebra::SETS),
-    ("sorted-set", algebra::SORTED_SETS),
-    ("stream", streams::COMMANDS),
-    ("hyperloglog", hyperloglog::COMMANDS),
-    ("geo", geo::COMMANDS),
-    ("bitmap", bits::COMMANDS),
-    ("generic", transfers::KEYS),
-    ("generic", restore::COMMANDS),
-    ("generic", sort::COMMANDS),
-    ("string", subsequence::COMMANDS),
-    ("server", usage::COMMANDS),
+/// A group of commands in Redis' manual.
+#[derive(Clone, Copy)]
+enum Group {
+    String,
+    Generic,
+    Hash,
+    List,
+    Set,
+    SortedSet,
+    Stream,
+    HyperLogLog,
+    Geo,
+    Bitmap,
+    Server,
+}
+
+/// The commands with their groups. The search is linear, so the most frequent ones come first.
+const GROUPS: &[(Group, &[Command])] = &[
+    (Group::String, strings::COMMANDS),
+    (Group::Generic, keys::COMMANDS),
+    (Group::Hash, hashes::COMMANDS),
+    (Group::List, lists::COMMANDS),
+    (Group::Set, sets::COMMANDS),
+    (Group::SortedSet, sorted_sets::COMMANDS),
+    (Group::String, transfers::STRINGS),
+    (Group::List, queues::LISTS),
+    (Group::SortedSet, queues::SORTED_SETS),
+    (Group::Set, algebra::SETS),
+    (Group::SortedSet, algebra::SORTED_SETS),
+    (Group::Stream, streams::COMMANDS),
+    (Group::HyperLogLog, hyperloglog::COMMANDS),
+    (Group::Geo, geo::COMMANDS),
+    (Group::Bitmap, bits::COMMANDS),
+    (Group::Generic, transfers::KEYS),
+    (Group::Generic, restore::COMMANDS),
+    (Group::Generic, sort::COMMANDS),
+    (Group::String, subsequence::COMMANDS),
+    (Group::Server, usage::COMMANDS),
 ];
 
 /// The commands that only plans use.
@@ -50,7 +66,7 @@ const INTERNAL: &[&[Command]] = &[
 
 /// Iterates over the commands that clients can send, each with the name of its group.
 pub fn all() -> impl Iterator<Item = (&'static str, &'static Command)> {
-    GROUPS.iter().flat_map(|(group, commands)| commands.iter().map(|command| (*group, command)))
+    GROUPS.iter().flat_map(|(group, commands)| commands.iter().map(|it| (group.name(), it)))
 }
 
 /// Returns the command that clients send with this name, in any case.
@@ -73,8 +89,39 @@ pub fn grows(arguments: &[Bytes]) -> bool {
     })
 }
 
+/// Returns the type that a client's command creates. `None` means that it may be any type.
+pub fn created_kind(name: &[u8]) -> Option<Kind> {
+    let (group, _) = GROUPS.iter().find(|(_, all)| all.iter().any(|it| is(name, it.name)))?;
+    match group {
+        Group::String | Group::Bitmap => Some(Kind::String),
+        Group::Hash => Some(Kind::Hash),
+        Group::List => Some(Kind::List),
+        Group::Set => Some(Kind::Set),
+        Group::SortedSet => Some(Kind::SortedSet),
+        Group::Generic | Group::Stream | Group::HyperLogLog | Group::Geo | Group::Server => None,
+    }
+}
+
 /// Returns the command that these words name, which may be one that only plans use.
 pub(super) fn command_of(words: &[Bytes]) -> Option<&'static Command> {
     let name = words.first()?;
     find(name).or_else(|| INTERNAL.iter().copied().flatten().find(|it| is(name, it.name)))
+}
+
+impl Group {
+    fn name(self) -> &'static str {
+        match self {
+            Group::String => "string",
+            Group::Generic => "generic",
+            Group::Hash => "hash",
+            Group::List => "list",
+            Group::Set => "set",
+            Group::SortedSet => "sorted-set",
+            Group::Stream => "stream",
+            Group::HyperLogLog => "hyperloglog",
+            Group::Geo => "geo",
+            Group::Bitmap => "bitmap",
+            Group::Server => "server",
+        }
+    }
 }

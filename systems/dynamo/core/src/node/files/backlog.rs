@@ -69,7 +69,7 @@ impl Node {
         self.files.backlogs.others.retain(|_, until| self.ticks < *until);
     }
 
-    /// Returns whether a write waits for the backlog of one of its homes.
+    /// Returns whether a write waits for the backlog of one of its primaries.
     pub(super) fn waits_for_backlog(&self, operation: &Operation) -> bool {
         let partition = self.partition(operation.request.place());
         let mut nodes = self.files.backlogs.others.keys();

@@ -6,7 +6,7 @@
 //! | | it needs | it loses |
 //! |---|---|---|
 //! | copy | one replica that is sound there, and has all writes that this one claims | nothing |
-//! | merge | the answers of all members, and a sound home | the writes that no member can read |
+//! | merge | the answers of all members, and a sound primary | the writes that no member can read |
 //!
 //! A hole may be a passing error of the system, or a file that somebody can bring back. So a merge
 //! that may lose a write needs [an operator's consent](Node::accepting_loss). Without that, the
@@ -17,8 +17,8 @@
 //! - A node *condemns* its holes first: it logs that it will not read them, even if its disk
 //!   recovers. It does so only after [a while](crate::node::Settings::give_up_ticks), in which the
 //!   messages with such a write arrive. The other damaged members must have condemned theirs too.
-//! - It asks twice. A hint may move to a home that has answered, but has arrived there before its
-//!   holder drops it.
+//! - It asks twice. A hint may move to a primary that has answered, but has arrived there before
+//!   its holder drops it.
 //! - It begins again if its replica adopts a vector that the answers may lack.
 //!
 //! Until a repair, a read of a damaged key goes to the next primary, or gets `TRYAGAIN` if there is
@@ -255,17 +255,17 @@ impl Node {
         sound.find(|excerpt| excerpt.seen.covers(claimed) || self.is(Mutant::DiscardsEarly))
     }
 
-    /// Returns whether all members have answered lately, and another home is sound. Without such a
-    /// home the keys stay refused, so that a fault of all disks at once destroys nothing.
+    /// Returns whether all members have answered lately, and another primary is sound. Without one
+    /// the keys stay refused, so that a fault of all disks at once destroys nothing.
     fn may_give_up(&self, step: &Step) -> bool {
-        let is_sound_home = |(node, excerpt): &(NodeId, Excerpt)| {
+        let is_sound_primary = |(node, excerpt): &(NodeId, Excerpt)| {
             excerpt.condition == Condition::Sound && self.ring.is_home(*node, step.partition)
         };
         step.silent.is_empty()
             && self.ticks - step.began < self.settings.give_up_ticks
             && step.view == self.ring.view()
             && step.answers.iter().all(|(_, excerpt)| excerpt.view == step.view)
-            && step.answers.iter().any(is_sound_home)
+            && step.answers.iter().any(is_sound_primary)
     }
 
     /// Returns whether no member can ever have more than it has answered.
