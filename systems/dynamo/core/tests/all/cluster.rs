@@ -44,6 +44,8 @@ pub struct Cluster {
     pub of_release_3: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
+    /// Changes each message as it arrives.
+    pub alter: fn(&mut Message),
     pub sent: Vec<Message>,
     pub warnings: Vec<String>,
     /// The nodes that have asked to stop. They go on running.
@@ -88,6 +90,7 @@ impl Cluster {
             ahead: None,
             of_release_3: Vec::new(),
             delay: |_| Some(1),
+            alter: |_| {},
             sent: Vec::new(),
             warnings: Vec::new(),
             exited: Vec::new(),
@@ -263,6 +266,7 @@ impl Cluster {
             while let Some(due) = self.in_flight.first_entry().filter(|it| it.key().0 <= self.now) {
                 let (time, (from, to, mut message)) = due.remove_entry();
                 self.hide_release(from, to, &mut message);
+                (self.alter)(&mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
                     && self.lost_direction != Some([from, to])

@@ -1,6 +1,9 @@
 //! A fence orders the writes of one node, also without a majority and with wrong clocks.
 
+use std::sync::Arc;
+
 use dynamo::node::{Message, Settings};
+use dynamo::request::Action;
 use model::NodeId;
 
 use crate::cluster::{CALM, Cluster, USUAL};
@@ -113,21 +116,23 @@ fn a_fence_of_an_earlier_outage_refuses_no_addition() {
 }
 
 #[test]
-fn a_write_is_refused_while_its_key_has_no_room_for_a_fence() {
-    let mut cluster = Cluster::new(4, Settings::default(), None);
+fn a_write_is_refused_while_its_key_refuses_a_fence() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
     let nodes = cluster.preference("k");
-    // While any member runs that release, a key is limited to what one message holds.
-    cluster.of_release_3 = vec![nodes[3]];
-    cluster.run(200);
-    cluster.split(&nodes[..1]);
-    let line = format!("set k {}", "x".repeat(17 << 20));
-    for node in &nodes[..2] {
-        assert_eq!(cluster.ask(*node, (1, 1), &line), "OK");
-    }
-    cluster.heal();
+    assert_eq!(cluster.ask(nodes[2], USUAL, "set k a"), "OK");
+    // A key has no room for a fence only at 16 GiB. A malformed fence gets an error reply too.
+    cluster.alter = |message| {
+        if let Message::Forward(forward) = message
+            && let Action::Commands(commands) = &mut Arc::make_mut(&mut forward.request).action
+            && commands[0][0] == "fence write"
+        {
+            commands[0][2].clear();
+        }
+    };
     abandon(&mut cluster, nodes[2], "expire k 900");
     assert_eq!(cluster.ask(nodes[2], USUAL, "del k"), "Err(Unavailable)");
     assert_eq!(cluster.ask(nodes[2], USUAL, "exists k"), "1");
+    cluster.alter = |_| {};
     cluster.heal();
     assert_eq!(cluster.ask(nodes[2], USUAL, "del k"), "1");
 }
