@@ -11,7 +11,7 @@ use super::declared::declared_array;
 use super::query::Bound;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Captured};
-use crate::logical::{Capture, Field, Subquery, SubqueryKind, Typed};
+use crate::logical::{Field, Subquery, SubqueryKind, Typed};
 
 pub(super) use self::records::{fields_of, record};
 
@@ -170,7 +170,7 @@ impl Binder<'_> {
             }
             Syntax::Exists(query) => {
                 let query = self.capturing(|it| it.settled_query(query))?;
-                self.subquery(query, SubqueryKind::Exists, &mut |_| Ok(None))?.0
+                self.add_subquery(query, SubqueryKind::Exists, Vec::new(), Vec::new())
             }
             _ => fail!(INTERNAL, "the expression is not a predicate"),
         })
@@ -414,23 +414,22 @@ impl Binder<'_> {
         if left.len() > 1 && how != Comparison::Equal {
             return Err(Error::unsupported("this comparison of a row with a subquery"));
         }
-        let mut types = Vec::new();
+        let Bound { select, fields } = &query.bound;
+        if fields.len() != left.len() {
+            let amount = if fields.len() > left.len() { "many" } else { "few" };
+            fail!(SYNTAX, "subquery has too {amount} columns");
+        }
+        let common = |(a, b): (&Typed, &Field)| comparison_type(a.ty, how.symbol(), b.value.ty);
+        let types = left.iter().zip(fields).map(common).collect::<Result<Vec<_>>>()?;
+        let mut conversions = Vec::new();
+        let mut compared = Vec::new();
+        for (index, &ty) in types.iter().enumerate() {
+            let own = fields[index].value.ty;
+            conversions.push(self.convert(Typed::new(Expr::Column(index), own), ty)?);
+            compared.push(self.comparable(Typed::new(select.outputs[index].clone(), own), ty)?);
+        }
         let kind = if left.len() > 1 { SubqueryKind::HasRow } else { SubqueryKind::Set };
-        let (mut subquery, _) = self.subquery(query, kind, &mut |fields| {
-            if fields.len() != left.len() {
-                fail!(
-                    SYNTAX,
-                    "subquery has too {} columns",
-                    if fields.len() > left.len() { "many" } else { "few" }
-                );
-            }
-            let pairs = left
-                .iter()
-                .zip(fields)
-                .map(|(a, b)| comparison_type(a.ty, how.symbol(), b.value.ty));
-            types = pairs.collect::<Result<_>>()?;
-            Ok(Some(types.clone()))
-        })?;
+        let mut subquery = self.add_subquery(query, kind, conversions, compared);
         self.check_operand(how, &Typed::new(subquery.clone(), types[0]))?;
         let mut left = left
             .into_iter()
@@ -445,8 +444,9 @@ impl Binder<'_> {
     }
 
     fn column_query(&mut self, query: &ast::Query, kind: SubqueryKind) -> Result<Typed> {
-        let query = self.capturing(|it| it.settled_query(query))?;
-        let (expr, fields) = self.subquery(query, kind, &mut |_| Ok(None))?;
+        let mut query = self.capturing(|it| it.settled_query(query))?;
+        let fields = std::mem::take(&mut query.bound.fields);
+        let expr = self.add_subquery(query, kind, Vec::new(), Vec::new());
         let [Field { value, collation, .. }] = &fields[..] else {
             fail!(SYNTAX, "subquery must return only one column")
         };
@@ -459,33 +459,27 @@ impl Binder<'_> {
         Ok(typed)
     }
 
-    /// Adds a subquery to the statement. `choose_types` may name types to which its columns convert.
-    fn subquery(
+    /// Adds a subquery to the statement, and returns the expression that runs it.
+    fn add_subquery(
         &mut self,
-        Captured { bound: Bound { select, fields }, captures, is_correlated }: Captured<Bound>,
+        query: Captured<Bound>,
         kind: SubqueryKind,
-        choose_types: ChooseTypes,
-    ) -> Result<(Expr, Vec<Field>)> {
-        let (slots, arguments) = captures.into_iter().map(|it| (it.slot, it.value)).unzip();
-        let mut conversions = Vec::new();
-        let mut compared = Vec::new();
-        for (index, ty) in choose_types(&fields)?.into_iter().flatten().enumerate() {
-            let own = fields[index].value.ty;
-            conversions.push(self.convert(Typed::new(Expr::Column(index), own), ty)?);
-            let value = self.comparable(Typed::new(select.outputs[index].clone(), own), ty)?;
-            compared.push(Capture { slot: self.slot(), value });
-        }
-        let search = None;
+        conversions: Vec<Expr>,
+        compared: Vec<Expr>,
+    ) -> Expr {
+        let (slots, arguments) = query.captures.into_iter().map(|it| (it.slot, it.value)).unzip();
+        let compared_slots = compared.iter().map(|_| self.slot()).collect();
         self.subqueries.push(Subquery {
             kind,
-            select,
+            select: query.bound.select,
             conversions,
             slots,
-            is_correlated,
+            is_correlated: query.is_correlated,
             compared,
-            search,
+            compared_slots,
+            search: None,
         });
-        Ok((Expr::Subquery(self.subqueries.len() - 1, arguments), fields))
+        Expr::Subquery(self.subqueries.len() - 1, arguments)
     }
 
     fn case(
@@ -519,8 +513,6 @@ impl Binder<'_> {
         Ok(Typed { expr: without_sets(Expr::Case(parts.collect()))?, ..common })
     }
 }
-
-type ChooseTypes<'a> = &'a mut dyn FnMut(&[Field]) -> Result<Option<Vec<Type>>>;
 
 /// Returns the operator that ignores case in place of one that tests a `citext` with a pattern.
 fn pattern_operator<'a>(symbol: &'a str, operands: &[Typed]) -> &'a str {

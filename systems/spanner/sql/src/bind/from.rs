@@ -14,11 +14,8 @@ use crate::catalog::{
     is_polymorphic, privilege, row_type_oid,
 };
 use crate::logical::{
-    Capture, CommonQuery, Field, FromClause, FromItem, Query, RowLock, Source, Typed,
+    Capture, CommonQuery, Field, FromClause, FromItem, MAX_TABLES, Query, RowLock, Source, Typed,
 };
-
-/// The most tables of one FROM clause. The planner's work grows with their cube.
-const MAX_TABLES: usize = 100;
 
 impl Binder<'_> {
     pub(super) fn tables(&mut self, from: &[ast::From]) -> Result<Vec<FromItem>> {
@@ -111,6 +108,11 @@ impl Binder<'_> {
     ) -> Result<FromItem> {
         let width = fields.len();
         let columns = self.add_fields(alias, numbered(fields), width)?;
+        // A rule may copy the item, but only a SELECT is planned anew for each copy.
+        let query = match query {
+            Query::Select(_) | Query::Common(_) => query,
+            _ => self.add_common(query, None),
+        };
         Ok(FromItem { captures, ..FromItem::new(Source::Query(query), columns) })
     }
 
@@ -284,7 +286,7 @@ impl Binder<'_> {
                 // Both readers would run the recursion, and share its working table.
                 if common.references > 1
                     && let Query::Common(number) = common.query
-                    && let CommonQuery { query: Query::Recursive { .. }, slot: None } =
+                    && let CommonQuery { query: Query::Recursive { .. }, slot: None, .. } =
                         self.common[number]
                 {
                     return Err(Error::unsupported("a second reference to a correlated recursion"));

@@ -145,8 +145,7 @@ impl Binder<'_> {
                 self.capturing(|it| it.measured(bind))?;
             rename(&mut fields, &common.alias)?;
             let slot = if is_correlated { None } else { Some(self.slot()) };
-            self.common.push(CommonQuery { query, slot });
-            let query = Query::Common(self.common.len() - 1);
+            let query = self.add_common(query, slot);
             let name = common.alias.name.clone();
             self.level().common.push(CommonTable {
                 name,
@@ -159,6 +158,11 @@ impl Binder<'_> {
         }
         self.recursive_names.truncate(enclosing);
         Ok(())
+    }
+
+    pub(super) fn add_common(&mut self, query: Query, slot: Option<usize>) -> Query {
+        self.common.push(CommonQuery { query, slot, earlier_subqueries: self.subqueries.len() });
+        Query::Common(self.common.len() - 1)
     }
 
     pub(super) fn slot(&mut self) -> usize {

@@ -4,7 +4,7 @@ use spanner_syntax::ast::{self, Alteration, Name};
 use spanner_values::{Error, Result, Type, code, fail};
 
 use super::create::MAX_COLUMNS;
-use crate::bind::{Analysis, StoredText, neutral_environment};
+use crate::bind::{Analysis, StoredText};
 use crate::catalog::{Column, Composite, Kind, Object};
 use crate::routine::analyze_body;
 use crate::run::Context;
@@ -95,10 +95,9 @@ impl Context {
             }
         }
         let uses_type = |it: Analysis| givers.iter().any(|oid| it.literals.refers_to(*oid));
-        let environment = neutral_environment(stored.clone());
         let mut bodies = stored.routines().filter(|it| it.1.is_standard);
         if stored.queries().any(|it| uses_type(StoredText::View(&it).analyze(&stored)))
-            || bodies.any(|it| analyze_body(&stored, &environment, it.0).is_ok_and(uses_type))
+            || bodies.any(|it| analyze_body(&stored, it.0).is_ok_and(uses_type))
         {
             return Err(Error::unsupported(
                 "a change of the attributes of a type that a view uses",

@@ -192,9 +192,7 @@ fn has_lost_meaning(before: &Arc<Namespace>, after: &Arc<Namespace>, object: &Ob
     if body(old).is_none() || body(old) != body(object) {
         return false;
     }
-    let analyze =
-        |names: &Arc<Namespace>, it| analyze_body(names, &neutral_environment(names.clone()), it);
-    match (analyze(before, old), analyze(after, object)) {
+    match (analyze_body(before, old), analyze_body(after, object)) {
         (Ok(old), Ok(new)) => {
             let differs = |oid| old.literals.refers_to(oid) != new.literals.refers_to(oid);
             let is_changed = |origin: &(u32, i16)| {

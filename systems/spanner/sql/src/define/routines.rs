@@ -15,7 +15,8 @@ use crate::catalog::{
     Direction, Kind, Language, Object, Parameter, Routine, TRIGGER_TYPE, Table, is_polymorphic,
     privilege, type_with_oid,
 };
-use crate::routine::{analyze_body, without_position};
+use crate::plan;
+use crate::routine::{check_body, without_position};
 use crate::run::Context;
 use crate::settings::{is_identity, spelling};
 
@@ -148,7 +149,8 @@ impl Context {
         let names = self.namespace();
         let environment = Environment { names: names.clone(), ..self.environment.clone() };
         let object = Object::new(0, name, Kind::Routine(routine.clone().into()));
-        let analysis = analyze_body(&names, &environment, &object).map_err(without_position)?;
+        let analysis =
+            check_body(&names, &environment, &object, plan::check).map_err(without_position)?;
         let mut without_path = names.stored();
         Arc::make_mut(&mut without_path).scope.path.clear();
         let read = analysis.columns.iter().filter_map(|it| names.catalog.table(it.0).ok());

@@ -11,6 +11,8 @@ use crate::bind::{Literals, StoredText};
 use crate::catalog::{
     CheckOption, Column, Derivation, Namespace, Relation, SUPERUSER, Table, View,
 };
+use crate::logical::Work;
+use crate::plan;
 use crate::run::Context;
 
 impl Context {
@@ -171,6 +173,8 @@ impl Context {
             binder.keeps_collate = false;
             binder.literals = Some(Literals::default());
             let columns = columns_of(&binder.settled_query(&query)?.fields, aliases)?;
+            // The view's own FROM clause is planned only with the query that reads it.
+            plan::check(binder.finish(Work::Direct), binder.environment)?;
             let literals = binder.literals.take().unwrap_or_default();
             let text = literals.freeze(text, &binder.names.stored(), binder.environment)?;
             let mut uses = Vec::from_iter(

@@ -8,6 +8,9 @@ use spanner_values::Expr;
 use super::{Family, IndexRule, Locking, Query, RowLock};
 use crate::catalog::Table;
 
+/// The most tables of one FROM clause. The planner's work grows with their cube.
+pub const MAX_TABLES: usize = 100;
+
 #[derive(Clone, Default)]
 pub struct FromClause {
     pub tree: JoinTree,

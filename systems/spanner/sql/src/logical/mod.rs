@@ -22,7 +22,7 @@ pub use change::{
 };
 pub use family::{Family, Member};
 pub use field::{Field, Typed};
-pub use from::{Capture, FromClause, FromItem, JoinTree, Source, TableSource};
+pub use from::{Capture, FromClause, FromItem, JoinTree, MAX_TABLES, Source, TableSource};
 pub use implication::is_implied;
 pub use locks::{Conditions, LockedTable, Locking, RowLock};
 pub use rules::{BoundRule, IndexRule, Rules};
@@ -94,7 +94,7 @@ pub enum Query {
     },
     /// The rows of the last round of a recursion.
     Working(usize),
-    /// The query of WITH with this number.
+    /// The common query with this number.
     Common(usize),
     /// The rows that a change in WITH or a trigger puts into this slot.
     Given(usize),
@@ -103,11 +103,13 @@ pub enum Query {
     Explain(Box<Work<Query>>, ExplainOptions),
 }
 
-/// A query of WITH.
+/// A query with one plan for all its readers: one of WITH, or any source in FROM but a SELECT.
 pub struct CommonQuery {
     pub query: Query,
-    /// The slot that keeps its rows for all readers, unless they depend on an enclosing query.
+    /// The slot that keeps the rows of a query of WITH, unless they depend on an enclosing query.
     pub slot: Option<usize>,
+    /// The number of subqueries before it. It refers only to those, and to earlier common queries.
+    pub earlier_subqueries: usize,
 }
 
 /// A query within an expression.
@@ -119,10 +121,11 @@ pub struct Subquery {
     /// The slots of its first arguments.
     pub slots: Vec<usize>,
     pub is_correlated: bool,
-    /// For IN, each output in the type of the comparison, and a slot for the compared value.
-    pub compared: Vec<Capture>,
-    /// For IN, a query that has a row exactly if this one has the compared values. A rule adds it.
-    pub search: Option<Select>,
+    /// For IN, each output in the type of the comparison, and the slots of the values before IN.
+    pub compared: Vec<Expr>,
+    pub compared_slots: Vec<usize>,
+    /// For IN, the rows whose outputs equal those values. A rule adds it.
+    pub search: Option<FromClause>,
 }
 
 #[derive(Clone, Copy, PartialEq)]

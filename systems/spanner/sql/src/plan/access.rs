@@ -9,7 +9,7 @@ use std::sync::Arc;
 use spanner_values::{Comparison, Expr, Styles, Type};
 
 use super::estimate::{ASSUMED_ROWS, array_length};
-use super::{Planner, Subquery};
+use super::{Planner, Subqueries};
 use crate::catalog::Table;
 use crate::logical::predicates::{arms, conjuncts, is_volatile, reads_outer, simplify};
 use crate::logical::{Family, IndexRule, RowLock, SortKey, TableSource, is_implied};
@@ -113,7 +113,7 @@ pub struct Wanted<'a> {
     /// Whether a column of another table has a value before the read.
     pub is_known: &'a dyn Fn(usize) -> bool,
     pub order: &'a [(Expr, SortKey)],
-    pub subqueries: &'a [Subquery],
+    pub subqueries: &'a Subqueries,
 }
 
 impl Planner<'_> {
@@ -264,7 +264,8 @@ impl StoredTable {
         let sought = Vec::from_iter(sought);
         let terms = Vec::from_iter(sought.iter().chain(terms));
         let is_known = &|column| !self.columns.contains(&column);
-        let wanted = Wanted { terms: &terms, is_known, order: &[], subqueries: &[] };
+        let wanted =
+            Wanted { terms: &terms, is_known, order: &[], subqueries: &Subqueries::default() };
         let path_of = |member: &StoredTable| match member.indexes.first() {
             Some(key) if member.table.is_partitioned() => member.through(key, wanted),
             _ => member.best_path(wanted),

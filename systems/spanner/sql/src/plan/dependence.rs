@@ -2,14 +2,14 @@
 
 use spanner_values::Expr;
 
-use super::{Method, Plan, Subquery};
+use super::{Method, Plan, Subqueries};
 
 /// The most nodes that one search visits. Plans share their parts, so there can be far more paths.
 const MAX_NODES: usize = 1000;
 
 /// A search for anything that can differ between two runs.
 pub struct Constancy<'a> {
-    subqueries: &'a [Subquery],
+    subqueries: &'a Subqueries,
     /// The slots that are given, or that the plan sets itself.
     slots: Vec<usize>,
     nodes: usize,
@@ -17,7 +17,7 @@ pub struct Constancy<'a> {
 
 impl<'a> Constancy<'a> {
     /// Prepares a search that takes the values of these slots as fixed.
-    pub fn given(slots: &[usize], subqueries: &'a [Subquery]) -> Self {
+    pub fn given(slots: &[usize], subqueries: &'a Subqueries) -> Self {
         Constancy { subqueries, slots: slots.to_vec(), nodes: 0 }
     }
 

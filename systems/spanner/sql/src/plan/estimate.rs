@@ -3,7 +3,7 @@
 use spanner_values::{Comparison, Expr, Value};
 
 use super::access::StoredTable;
-use super::{Plan, Subquery};
+use super::{Plan, Subqueries};
 use crate::logical::predicates::bare_column;
 
 /// The assumed number of rows of a table without statistics.
@@ -33,7 +33,7 @@ pub struct Estimate {
 /// Knows the columns of some tables.
 pub struct Estimator<'a> {
     pub tables: Vec<&'a StoredTable>,
-    pub subqueries: &'a [Subquery],
+    pub subqueries: &'a Subqueries,
 }
 
 impl Estimate {
@@ -104,7 +104,7 @@ impl Estimator<'_> {
     }
 }
 
-pub fn array_length(array: &Expr, subqueries: &[Subquery]) -> f64 {
+pub fn array_length(array: &Expr, subqueries: &Subqueries) -> f64 {
     match array {
         Expr::Constant(Value::Array(elements), _) => elements.len().max(1) as f64,
         Expr::Array(_, elements) => elements.len().max(1) as f64,

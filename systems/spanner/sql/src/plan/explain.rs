@@ -78,11 +78,11 @@ impl<'a> Explanation<'a> {
     }
 
     /// Returns the rows of the output.
-    pub fn lines(mut self, subject: &Work, subqueries: &[Subquery]) -> Vec<String> {
+    pub fn lines(mut self, subject: &Work, subqueries: Vec<&Subquery>) -> Vec<String> {
         let mut roots = vec![match subject {
-            Work::Query(plan) | Work::CopyOut(plan, _) => self.node(plan),
+            Work::Query(plan) => self.node(plan),
             Work::Change(change) => self.change(change),
-            Work::Direct => unreachable!("The binder refuses to explain it."),
+            Work::CopyOut(..) | Work::Direct => unreachable!("The binder refuses to explain it."),
         }];
         roots[0].disk_bytes += self.profile.map_or(0, |it| it.unclaimed_bytes);
         // A subquery can join only earlier ones.

@@ -7,12 +7,14 @@ use spanner_values::{Comparison, Expr};
 
 use super::access::{Path, StoredTable, Wanted};
 use super::estimate::{Estimate, Estimator};
-use super::{Plan, Subquery};
+use super::{Plan, Subqueries};
 use crate::logical::predicates::{contains, is_within, reads_outer};
-use crate::logical::{Capture, SortKey};
+use crate::logical::{Capture, MAX_TABLES, SortKey};
 
 /// A set of items, with one bit for each.
 pub type ItemSet = u128;
+
+const _: () = assert!(MAX_TABLES + 1 < ItemSet::BITS as usize, "MERGE adds one item.");
 
 pub struct Item {
     pub input: Input,
@@ -35,6 +37,7 @@ pub enum Input {
     Planned(Arc<Plan>),
 }
 
+/// The plan of the wide rows of some items.
 pub struct Planned {
     pub plan: Plan,
     pub estimate: Estimate,
@@ -67,7 +70,7 @@ impl Item {
         pairs
     }
 
-    pub fn estimator<'a>(&'a self, subqueries: &'a [Subquery]) -> Estimator<'a> {
+    pub fn estimator<'a>(&'a self, subqueries: &'a Subqueries) -> Estimator<'a> {
         Estimator { tables: Vec::from_iter(self.table()), subqueries }
     }
 
@@ -76,7 +79,7 @@ impl Item {
         &self,
         links: &[&Expr],
         known: &[Range<usize>],
-        subqueries: &[Subquery],
+        subqueries: &Subqueries,
     ) -> Option<Path> {
         let terms = Vec::from_iter(links.iter().copied().chain(&self.terms));
         let is_known = &|column| contains(known, column);
@@ -91,7 +94,7 @@ pub fn own_path(
     table: &StoredTable,
     terms: &[Expr],
     order: &[(Expr, SortKey)],
-    subqueries: &[Subquery],
+    subqueries: &Subqueries,
 ) -> Path {
     let terms = Vec::from_iter(terms);
     table.best_scan(Wanted { terms: &terms, is_known: &|_| false, order, subqueries })

@@ -83,7 +83,7 @@ impl Planner<'_> {
                 (Input::Table(table), Estimate { rows, cost })
             }
             Source::Query(Query::Select(select)) => {
-                let Planned { plan, estimate, .. } = self.select(*select)?;
+                let (plan, estimate) = self.select(*select)?;
                 widened(plan.into(), estimate)
             }
             Source::Query(query) => {

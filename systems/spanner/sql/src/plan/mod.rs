@@ -1,4 +1,4 @@
-//! The planner: it has a logical plan rewritten, and chooses the cheapest physical plan for it.
+//! The planner: it rewrites a logical plan, and chooses the cheapest physical plan for it.
 //!
 //! - A *path* is the way in which a table is read: through which index, and between which keys.
 //! - The *selectivity* of a predicate is the fraction of rows that pass it.
@@ -39,7 +39,7 @@ use std::sync::Arc;
 
 use spanner_values::{Environment, Expr, Result, Type};
 
-use crate::logical::{self, CommonQuery, FromClause, LogicalPlan, Query};
+use crate::logical::{self, FromClause, LogicalPlan, Query};
 use crate::rewrite;
 use crate::statistics::{PlanBasis, Statistics};
 
@@ -47,20 +47,15 @@ pub use access::{Bound, KeyValue, Partitions, Path, Scan};
 pub use explain::{Explanation, Profile};
 pub use order::MAX_NARROWING_ROWS;
 pub use physical::*;
+use subqueries::Subqueries;
 
 struct Planner<'a> {
     environment: &'a Environment,
-    subqueries: Vec<Subquery>,
-    common: Vec<Common>,
+    subqueries: Subqueries,
+    /// The plans of the common queries so far.
+    common: Vec<Arc<Plan>>,
     basis: PlanBasis,
     depends_on_styles: bool,
-}
-
-/// A query of WITH. Its first reader has it planned.
-enum Common {
-    Logical(CommonQuery),
-    Planning,
-    Planned(Arc<Plan>),
 }
 
 pub fn plan(
@@ -70,12 +65,16 @@ pub fn plan(
 ) -> Result<PhysicalPlan> {
     rewrite::statement(&mut logical);
     let mut planner = Planner::new(environment, statistics);
-    planner.common.extend(logical.common.into_iter().map(Common::Logical));
-    planner.plan_subqueries(logical.subqueries)?;
+    planner.plan_parts(logical.subqueries, logical.common)?;
     let work = planner.work(logical.work)?;
     let Planner { subqueries, basis, depends_on_styles, .. } = planner;
     basis.confirm();
-    Ok(PhysicalPlan { work, subqueries: subqueries.into(), basis, depends_on_styles })
+    Ok(PhysicalPlan { work, subqueries: subqueries.into_all(), basis, depends_on_styles })
+}
+
+/// Fails if the planner refuses a statement that a definition is about to store.
+pub fn check(logical: LogicalPlan, environment: &Environment) -> Result<()> {
+    plan(logical, environment, &Statistics::default()).map(drop)
 }
 
 /// Plans a FROM clause that has no subquery, without statistics.
@@ -88,7 +87,7 @@ impl<'a> Planner<'a> {
     fn new(environment: &'a Environment, statistics: &Statistics) -> Self {
         Planner {
             environment,
-            subqueries: Vec::new(),
+            subqueries: Subqueries::default(),
             common: Vec::new(),
             basis: PlanBasis::new(statistics),
             depends_on_styles: false,
@@ -126,7 +125,7 @@ impl<'a> Planner<'a> {
 
     fn query(&mut self, query: Query) -> Result<Arc<Plan>> {
         Ok(Arc::new(match query {
-            Query::Select(select) => self.select(*select)?.plan,
+            Query::Select(select) => self.select(*select)?.0,
             Query::Rows(from) => self.rows(from)?,
             Query::Values(rows) => Plan::Values(rows),
             Query::Functions { calls, is_numbered } => {
@@ -145,7 +144,7 @@ impl<'a> Planner<'a> {
                 Plan::Recursive { slot, is_all, pair: self.pair(*pair)? }
             }
             Query::Working(slot) => Plan::Working(slot),
-            Query::Common(number) => return self.common(number),
+            Query::Common(number) => return Ok(self.common[number].clone()),
             Query::Given(slot) => Plan::Shared(slot, Plan::Values(Vec::new()).into()),
             Query::WithChanges(rows, with) => {
                 Plan::WithChanges(self.query(*rows)?, self.changes(with)?)
@@ -157,7 +156,8 @@ impl<'a> Planner<'a> {
                 let subject = self.work(*subject)?;
                 let explanation = Explanation::new(self.environment, options, None);
                 let ty = if options.is_json { Type::Json } else { Type::Text };
-                let lines = explanation.lines(&subject, &self.subqueries).into_iter();
+                let lines =
+                    explanation.lines(&subject, self.subqueries.iter().collect()).into_iter();
                 Plan::Values(lines.map(|line| vec![Expr::Constant(line.into(), ty)]).collect())
             }
         }))
@@ -165,18 +165,5 @@ impl<'a> Planner<'a> {
 
     fn pair(&mut self, [left, right]: [Query; 2]) -> Result<[Arc<Plan>; 2]> {
         Ok([self.query(left)?, self.query(right)?])
-    }
-
-    fn common(&mut self, number: usize) -> Result<Arc<Plan>> {
-        let plan = match std::mem::replace(&mut self.common[number], Common::Planning) {
-            Common::Logical(CommonQuery { query, slot: None }) => self.query(query)?,
-            Common::Logical(CommonQuery { query, slot: Some(slot) }) => {
-                Plan::Shared(slot, self.query(query)?).into()
-            }
-            Common::Planning => unreachable!("A recursion reads itself through its slot."),
-            Common::Planned(plan) => plan,
-        };
-        self.common[number] = Common::Planned(plan.clone());
-        Ok(plan)
     }
 }

@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use spanner_values::{Comparison, Error, Expr, Result};
 
-use super::Subquery;
+use super::Subqueries;
 use super::estimate::{Estimate, Estimator};
 use super::items::{Item, ItemSet, items_of, own_path};
 use crate::logical::SortKey;
@@ -80,7 +80,7 @@ impl Goal {
 }
 
 impl<'a> JoinSearch<'a> {
-    pub fn new(items: &'a [Item], terms: &'a [Expr], subqueries: &'a [Subquery]) -> Self {
+    pub fn new(items: &'a [Item], terms: &'a [Expr], subqueries: &'a Subqueries) -> Self {
         let needs_of = |(index, item): (usize, &Item)| {
             let on = item.on.iter().flatten();
             // A volatile condition runs for each row of the left side, as it was written.

@@ -2,7 +2,7 @@
 
 use spanner_values::{AggregateKind, Expr, Result, Type, Value, Volatility};
 
-use super::items::Planned;
+use super::estimate::Estimate;
 use super::order::Goal;
 use super::{Plan, Planner};
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
@@ -37,7 +37,7 @@ impl Planner<'_> {
         })
     }
 
-    pub(super) fn select(&mut self, select: Select) -> Result<Planned> {
+    pub(super) fn select(&mut self, select: Select) -> Result<(Plan, Estimate)> {
         let goal = goal(&select);
         let most_rows = assumed_limit(&select);
         let Select { from, grouping, windows, sets, outputs, shown, distinct, .. } = select;
@@ -78,7 +78,7 @@ impl Planner<'_> {
             plan = Plan::Limit(plan.into(), counts);
         }
         estimate.rows = estimate.rows.min(most_rows).max(1.0);
-        Ok(Planned { plan, estimate, is_ordered: false })
+        Ok((plan, estimate))
     }
 }
 

@@ -16,7 +16,7 @@ use super::items::{Input, Item, Planned, own_path};
 use super::order::{Goal, LOOKUP_COST};
 use super::{HashSide, Plan, Planner, Search, SemiJoin, Subquery};
 use crate::logical::predicates::{has_row_subquery, is_volatile, is_within, may_fail};
-use crate::logical::{self, JoinTree, Select, SortKey, Source, SubqueryKind};
+use crate::logical::{self, CommonQuery, JoinTree, SortKey, Source, SubqueryKind};
 
 /// The cost of a read that needs a call of its own.
 const CALL_COST: f64 = 30.0;
@@ -30,25 +30,63 @@ const MAX_SEMI_JOINS: usize = 4;
 /// The fewest values of a key whose hash table replaces a read with one bound.
 const MIN_KEY_VALUES: f64 = 100.0;
 
-impl Planner<'_> {
-    /// Plans the subqueries of a statement under their own numbers.
-    pub(super) fn plan_subqueries(&mut self, all: Vec<logical::Subquery>) -> Result<()> {
-        // The planner's own subqueries come after them, so their places must exist from the start.
-        let empty = || Subquery::set(Plan::Values(Vec::new()), Estimate { rows: 0.0, cost: 0.0 });
-        self.subqueries.resize_with(all.len(), empty);
-        for (number, subquery) in all.into_iter().enumerate() {
-            self.subqueries[number] = self.subquery(subquery)?;
+/// The subqueries that have plans, by their numbers.
+#[derive(Default)]
+pub struct Subqueries {
+    /// The number of those in the logical plan.
+    logical: usize,
+    planned: Vec<Subquery>,
+    /// The planner's own, whose numbers follow those of the logical plan.
+    implied: Vec<Subquery>,
+}
+
+impl Subqueries {
+    /// Panics if a subquery of the logical plan has no plan yet.
+    pub fn get(&self, number: usize) -> Option<&Subquery> {
+        match number.checked_sub(self.logical) {
+            None => Some(&self.planned[number]),
+            Some(place) => self.implied.get(place),
         }
-        Ok(())
     }
 
-    fn subquery(&mut self, subquery: logical::Subquery) -> Result<Subquery> {
+    pub fn iter(&self) -> impl Iterator<Item = &Subquery> {
+        assert_eq!(self.planned.len(), self.logical, "Each place in the list is a number.");
+        self.planned.iter().chain(&self.implied)
+    }
+
+    pub fn into_all(self) -> Arc<[Subquery]> {
+        self.planned.into_iter().chain(self.implied).collect()
+    }
+}
+
+impl Planner<'_> {
+    /// Plans subqueries and common queries in the binder's order, so that none waits for another.
+    pub(super) fn plan_parts(
+        &mut self,
+        subqueries: Vec<logical::Subquery>,
+        common: Vec<CommonQuery>,
+    ) -> Result<()> {
+        self.subqueries.logical = subqueries.len();
+        let mut subqueries = subqueries.into_iter();
+        for CommonQuery { query, slot, earlier_subqueries } in common {
+            let due = earlier_subqueries - self.subqueries.planned.len();
+            subqueries.by_ref().take(due).try_for_each(|it| self.add_subquery(it))?;
+            let plan = self.query(query)?;
+            self.common.push(match slot {
+                Some(slot) => Plan::Shared(slot, plan).into(),
+                None => plan,
+            });
+        }
+        subqueries.try_for_each(|it| self.add_subquery(it))
+    }
+
+    fn add_subquery(&mut self, subquery: logical::Subquery) -> Result<()> {
         let logical::Subquery { kind, select, slots, is_correlated, .. } = subquery;
         let mut search = None;
-        if let Some(Select { from, .. }) = subquery.search {
+        if let Some(from) = subquery.search {
             let goal = Goal { order: Vec::new(), rows: 1.0 };
             let Planned { plan, estimate, .. } = self.tree(from.tree, &from.used, &goal)?;
-            let own = Vec::from_iter(subquery.compared.iter().map(|it| it.slot));
+            let own = subquery.compared_slots;
             if Constancy::given(&[&slots[..], &own].concat(), &self.subqueries)
                 .holds_for_plan(&plan)
             {
@@ -57,14 +95,16 @@ impl Planner<'_> {
                 search = Some(Search { plan: plan.into(), estimate, slots: own, is_nullable });
             }
         }
-        let Planned { plan, estimate, .. } = self.select(select)?;
+        let (plan, estimate) = self.select(select)?;
         let plan = Plan::project(plan.into(), subquery.conversions);
         let is_pure = Constancy::given(&slots, &self.subqueries).holds_for_plan(&plan);
         // A correlated subquery may run again for each column.
         if kind == SubqueryKind::Row && is_correlated && !is_pure {
             return Err(Error::unsupported("a volatile subquery that sets several columns"));
         }
-        Ok(Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search })
+        let planned = Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search };
+        self.subqueries.planned.push(planned);
+        Ok(())
     }
 
     /// Removes the terms that are better tested above a read with this path, which gives about
@@ -83,7 +123,8 @@ impl Planner<'_> {
         };
         let is_cheaper_by_search = |term: &Expr| {
             let Some(join) = self.semi_join(term) else { return false };
-            let Subquery { estimate, search: Some(search), .. } = &self.subqueries[join.subquery]
+            let Some(Subquery { estimate, search: Some(search), .. }) =
+                self.subqueries.get(join.subquery)
             else {
                 return false;
             };
@@ -205,21 +246,24 @@ impl Planner<'_> {
             let Some((value, set)) = self.implied_set(term, table) else { continue };
             let before = table.cost(&own_path(table, terms, &[], &self.subqueries));
             let set_cost = set.estimate.cost;
-            let array = Expr::Subquery(self.subqueries.len(), Vec::new());
-            self.subqueries.push(set);
+            let number = self.subqueries.logical + self.subqueries.implied.len();
+            let array = Expr::Subquery(number, Vec::new());
+            self.subqueries.implied.push(set);
             terms.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
             let after = table.cost(&own_path(table, terms, &[], &self.subqueries));
             if (set_cost + after * LOOKUP_COST) * MIN_GAIN > before {
                 terms.pop();
-                self.subqueries.pop();
+                self.subqueries.implied.pop();
             }
         }
     }
 
     /// Returns a value of a table's row, and a set that has it whenever a term of EXISTS is true.
     fn implied_set(&self, term: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
-        let join =
-            self.semi_join(term).filter(|it| self.subqueries[it.subquery].search.is_none())?;
+        let join = self.semi_join(term)?;
+        if self.subqueries.get(join.subquery)?.search.is_some() {
+            return None;
+        }
         let Plan::Probe(_, side) = &*join.plan else { return None };
         let Plan::Scan(_) = *side.plan else { return None };
         let (key, value) = side.keys.iter().zip(&side.values).find_map(|(key, value)| {
@@ -228,7 +272,16 @@ impl Planner<'_> {
             let is_own = is_within(value, std::slice::from_ref(&table.columns));
             (is_own && !may_fail(key)).then(|| (key.clone(), value.clone()))
         })?;
-        Some((value, Subquery::set(Plan::Project(side.plan.clone(), vec![key]), side.estimate)))
+        let set = Subquery {
+            kind: SubqueryKind::Set,
+            plan: Plan::Project(side.plan.clone(), vec![key]).into(),
+            estimate: side.estimate,
+            slots: Vec::new(),
+            is_correlated: false,
+            is_pure: true,
+            search: None,
+        };
+        Some((value, set))
     }
 
     /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
@@ -266,15 +319,6 @@ impl Planner<'_> {
     }
 }
 
-impl Subquery {
-    /// Returns the set of the values of a plan that reads nothing outside itself.
-    fn set(plan: Plan, estimate: Estimate) -> Subquery {
-        let kind = SubqueryKind::Set;
-        let (plan, slots) = (plan.into(), Vec::new());
-        Subquery { kind, plan, estimate, slots, is_correlated: false, is_pure: true, search: None }
-    }
-}
-
 /// Returns the probe that has rows exactly if a plan has, unless the counts of its LIMIT forbid.
 fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc<Plan>> {
     let is_simple = |part: &Expr| {
@@ -292,7 +336,7 @@ fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc
     }
 }
 
-/// Returns whether an output can be NULL, unless it is a NOT NULL column of an inner join.
+/// Returns false for a NOT NULL column of a table that is not the right side of a left join.
 fn may_be_null(output: &Expr, tree: &JoinTree) -> bool {
     let Expr::Column(column) = output else { return true };
     let Some(item) = tree.items.iter().find(|it| it.columns.contains(column)) else { return true };

@@ -11,8 +11,10 @@ use crate::logical::{FromItem, JoinTree, Source};
 ///
 /// A left join commutes with the inner joins of its left side, and with those around it: its right
 /// side only has to follow the items that its condition reads.
-pub fn flatten(tree: &mut JoinTree) {
-    let nested = std::mem::take(tree);
+///
+/// The predicates that an enclosing join has pushed down stay first, as they may guard the others.
+pub fn flatten(tree: &mut JoinTree, pushed: Vec<Expr>) {
+    let nested = std::mem::replace(tree, JoinTree { items: Vec::new(), predicates: pushed });
     add_items(nested, tree);
 }
 

@@ -18,8 +18,7 @@ use spanner_values::{Comparison, Expr};
 
 use crate::logical::predicates::{may_fail, simplify};
 use crate::logical::{
-    Capture, Change, FromClause, JoinTree, LogicalPlan, Query, Select, Source, Subquery,
-    SubqueryKind, Work,
+    Change, FromClause, JoinTree, LogicalPlan, Query, Source, Subquery, SubqueryKind, Work,
 };
 
 pub fn statement(plan: &mut LogicalPlan) {
@@ -28,30 +27,31 @@ pub fn statement(plan: &mut LogicalPlan) {
             pruning::prune_for_exists(&mut subquery.select);
         }
         subquery.search = search(subquery);
-        subquery.search.iter_mut().chain([&mut subquery.select]).for_each(select);
+        from_clause(&mut subquery.select.from);
     }
     plan.common.iter_mut().for_each(|common| query(&mut common.query));
     work(&mut plan.work);
 }
 
 /// Turns `x IN (SELECT y ..)` into `SELECT .. WHERE y = x`, which the planner may prefer.
-fn search(subquery: &Subquery) -> Option<Select> {
-    let Subquery { select, compared, .. } = subquery;
+fn search(subquery: &Subquery) -> Option<FromClause> {
+    let Subquery { select, compared, compared_slots, .. } = subquery;
     let is_whole_row = |keys: &Vec<usize>| keys.iter().copied().eq(0..select.shown);
     // As a predicate, an output would also be computed for rows that the others reject.
     if compared.is_empty()
-        || compared.iter().any(|it| may_fail(&it.value))
+        || compared.iter().any(may_fail)
         || !select.is_plain()
         || !select.distinct.as_ref().is_none_or(is_whole_row)
     {
         return None;
     }
-    let equality = |it: &Capture| {
-        Expr::Compare(Comparison::Equal, [it.value.clone(), Expr::Outer(it.slot)].into())
+    let equality = |(output, slot): (&Expr, &usize)| {
+        Expr::Compare(Comparison::Equal, [output.clone(), Expr::Outer(*slot)].into())
     };
     let mut from = select.from.clone();
-    from.tree.predicates.extend(compared.iter().map(equality));
-    Some(Select { from, ..Select::default() })
+    from.tree.predicates.extend(compared.iter().zip(compared_slots).map(equality));
+    join_tree(&mut from.tree, Vec::new(), &from.used);
+    Some(from)
 }
 
 fn work(work: &mut Work<Query>) {
@@ -69,7 +69,7 @@ fn change(own: &mut Change<Query>) {
 
 fn query(own: &mut Query) {
     match own {
-        Query::Select(own) => select(own),
+        Query::Select(select) => from_clause(&mut select.from),
         Query::Rows(from) => from_clause(from),
         Query::Project(input, _) | Query::Discard(input) => query(input),
         Query::Set { pair, .. } | Query::Recursive { pair, .. } => pair.iter_mut().for_each(query),
@@ -83,17 +83,13 @@ fn query(own: &mut Query) {
     }
 }
 
-fn select(select: &mut Select) {
-    from_clause(&mut select.from);
-}
-
 pub fn from_clause(from: &mut FromClause) {
     locks::note_locks(from);
-    join_tree(&mut from.tree, &from.used);
+    join_tree(&mut from.tree, Vec::new(), &from.used);
 }
 
-fn join_tree(tree: &mut JoinTree, used: &[bool]) {
-    joins::flatten(tree);
+fn join_tree(tree: &mut JoinTree, pushed: Vec<Expr>, used: &[bool]) {
+    joins::flatten(tree, pushed);
     pushdown::push_predicates(tree);
     for item in &mut tree.items {
         match &mut item.source {
@@ -104,10 +100,10 @@ fn join_tree(tree: &mut JoinTree, used: &[bool]) {
                 }
                 query(inner);
             }
-            Source::Join(inner) => join_tree(inner, used),
+            Source::Join(inner) => join_tree(inner, std::mem::take(&mut item.predicates), used),
             Source::FullJoin { pair, on } => {
                 *on = simplify(std::mem::take(on));
-                pair.iter_mut().for_each(|side| join_tree(side, used));
+                pair.iter_mut().for_each(|side| join_tree(side, Vec::new(), used));
             }
         }
     }

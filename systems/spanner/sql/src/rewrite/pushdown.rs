@@ -3,10 +3,10 @@
 use spanner_values::Expr;
 
 use crate::logical::predicates::{has_row_subquery, implied_term, is_within};
-use crate::logical::{JoinTree, Query, Select, Source};
+use crate::logical::{JoinTree, Query, Source};
 
-/// Gives each item of a flat tree the predicates that read only its columns. A nested join or a
-/// query takes those that it can test itself.
+/// Gives each item of a flat tree the predicates that read only its columns. A query takes those
+/// that read only bare columns into its own WHERE.
 pub fn push_predicates(tree: &mut JoinTree) {
     let is_alone = tree.items.len() == 1;
     let pool = &mut tree.predicates;
@@ -25,25 +25,17 @@ pub fn push_predicates(tree: &mut JoinTree) {
                 is_own && is_within(it, columns) && !has_row_subquery(it)
             }));
         }
-        match &mut item.source {
-            Source::Join(inner) => inner.predicates.append(&mut item.predicates),
-            Source::Query(Query::Select(select)) => item.predicates.retain(|predicate| {
-                let mut predicate = predicate.clone();
-                predicate.substitute(&|column| Expr::Column(column - item.columns.start));
-                !push_into_select(select, predicate)
-            }),
-            _ => {}
+        if let Source::Query(Query::Select(select)) = &mut item.source
+            && select.is_plain()
+            && select.distinct.is_none()
+        {
+            let output = |column: usize| &select.outputs[column - item.columns.start];
+            let is_bare = |column: usize| matches!(output(column), Expr::Column(_));
+            let is_movable = |it: &mut Expr| it.columns().into_iter().all(is_bare);
+            for mut predicate in item.predicates.extract_if(.., is_movable) {
+                predicate.substitute(&|column| output(column).clone());
+                select.from.tree.predicates.push(predicate);
+            }
         }
     }
-}
-
-/// Moves a predicate on the outputs into WHERE, and returns whether that is the same.
-fn push_into_select(select: &mut Select, mut predicate: Expr) -> bool {
-    let is_bare = |column: &usize| matches!(select.outputs[*column], Expr::Column(_));
-    if !select.is_plain() || select.distinct.is_some() || !predicate.columns().iter().all(is_bare) {
-        return false;
-    }
-    predicate.substitute(&|column| select.outputs[column].clone());
-    select.from.tree.predicates.push(predicate);
-    true
 }

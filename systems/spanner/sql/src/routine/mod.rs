@@ -35,7 +35,7 @@ use spanner_values::{Report, Result, error};
 pub use self::deferred::{DeferredMark, DeferredTriggers};
 use self::instance::Cache;
 pub use self::instance::without_position;
-pub use self::standard::analyze_body;
+pub use self::standard::{analyze_body, check_body};
 pub use self::triggers::{Event, Firing, StatementTriggers};
 use crate::bind::Variables;
 use crate::catalog::Relation;

@@ -11,14 +11,22 @@ use spanner_syntax::parse_sql_body;
 use spanner_values::{Environment, Error, Result};
 
 use super::instance::heading;
-use crate::bind::{Analysis, Binder, Literals, Variables};
+use crate::bind::{Analysis, Binder, Literals, Variables, neutral_environment};
 use crate::catalog::{Namespace, Object, SUPERUSER};
+use crate::logical::LogicalPlan;
+
+/// Returns the objects and the columns that the names in a stored body mean.
+pub fn analyze_body(stored: &Arc<Namespace>, object: &Object) -> Result<Analysis> {
+    check_body(stored, &neutral_environment(stored.clone()), object, |_, _| Ok(()))
+}
 
 /// Binds the body of a routine, and returns the objects and the columns that its names mean.
-pub fn analyze_body(
+/// `check` gets the logical plan of each statement.
+pub fn check_body(
     names: &Arc<Namespace>,
     environment: &Environment,
     object: &Object,
+    check: fn(LogicalPlan, &Environment) -> Result<()>,
 ) -> Result<Analysis> {
     let routine = object.routine().expect("It is a routine.");
     let (mut heading, types) = heading(&names.catalog, object, routine, None)?;
@@ -47,7 +55,8 @@ pub fn analyze_body(
             widths: routine.widths.clone(),
             ..Variables::default()
         });
-        binder.statement(statement)?;
+        let work = binder.statement(statement)?.work;
+        check(binder.finish(work), environment)?;
         literals = binder.literals.unwrap_or_default();
         columns.extend(binder.read_columns);
     }

@@ -19,18 +19,18 @@ impl Operator {
         profile.claimed_bytes = written;
         let began = context.clock();
         match subject {
-            Work::Query(plan) | Work::CopyOut(plan, _) => {
+            Work::Query(plan) => {
                 let mut source = Operator::new(plan);
                 while !source.next(context, usize::MAX).await?.is_empty() {}
             }
             Work::Change(change) => drop(Box::pin(context.change(change, false)).await?),
-            Work::Direct => {}
+            Work::CopyOut(..) | Work::Direct => unreachable!("The binder refuses to explain it."),
         }
         let mut profile = context.frame.kept.profile.take().unwrap_or_default();
         profile.micros = context.micros_since(began);
         profile.unclaimed_bytes = context.written_bytes() - profile.claimed_bytes;
         let explanation = Explanation::new(&context.environment, options, Some(&profile));
-        let lines = explanation.lines(subject, &context.frame.subqueries);
+        let lines = explanation.lines(subject, context.frame.subqueries.iter().collect());
         self.output = lines.into_iter().map(|line| vec![line.into()]).collect();
         self.is_done = true;
         Ok(())

@@ -230,8 +230,7 @@ impl Dependencies<'_> {
     /// Adds the objects that a body of the standard's form names.
     fn add_body(&mut self, own: Address, routine: &Object) {
         let stored = self.names.stored();
-        let environment = neutral_environment(stored.clone());
-        let Ok(analysis) = analyze_body(&stored, &environment, routine) else { return };
+        let Ok(analysis) = analyze_body(&stored, routine) else { return };
         let relations = stored.relations().map(|it| whole(it.oid()));
         for other in relations.chain(stored.objects().map(|it| (class_of(it), it.oid, 0))) {
             if analysis.literals.refers_to(other.1) {

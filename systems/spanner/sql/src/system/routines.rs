@@ -6,7 +6,6 @@ use super::Names;
 use super::definitions::expression;
 use super::privileges::acl;
 use super::standard::{database, is_shown};
-use crate::bind::neutral_environment;
 use crate::catalog::{
     Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, type_with_oid,
 };
@@ -231,9 +230,7 @@ fn definition(names: &Names, object: &Object, routine: &Routine) -> String {
 /// Returns a body of the standard's form, with the names that a session needs.
 fn standard_body(names: &Names, object: &Object) -> Option<String> {
     let routine = object.routine().filter(|it| it.is_standard)?;
-    let stored = names.stored();
-    let analysis = analyze_body(&stored, &neutral_environment(stored.clone()), object);
-    let literals = analysis.map(|it| it.literals);
+    let literals = analyze_body(&names.stored(), object).map(|it| it.literals);
     Some(literals.and_then(|it| it.respell(&routine.body, names)).unwrap_or(routine.body.clone()))
 }
 

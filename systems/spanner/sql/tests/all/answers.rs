@@ -202,6 +202,16 @@ fn chain(length: usize, tables: usize) -> String {
     format!("with q0 as (select 1 a){} table q{}", links.collect::<String>(), length - 1)
 }
 
+/// A routine at the end of a deep recursion has little stack left for the planner.
+#[test]
+fn a_chain_of_queries_is_planned_without_recursion() {
+    let test = || {
+        let mut session = node(&Arc::default());
+        assert_eq!(run(&mut session, &format!("prepare p as {}", chain(450, 0))), "PREPARE");
+    };
+    std::thread::Builder::new().stack_size(2 << 20).spawn(test).unwrap().join().unwrap();
+}
+
 #[test]
 fn missing_features_and_large_statements_are_refused() {
     let test = || {

@@ -11,7 +11,7 @@ impl Binder<'_> {
     /// Returns the columns of a subquery's only row. They share one plan, so they show one row.
     pub fn row_query(&mut self, query: &ast::Query, width: usize) -> Result<Vec<Typed>> {
         let query = self.capturing(|it| it.settled_query(query))?;
-        let (subquery, fields) = self.subquery(query, SubqueryKind::Row, &mut |_| Ok(None))?;
+        let fields = &query.bound.fields;
         if fields.len() != width {
             fail!(SYNTAX, "number of columns does not match number of values");
         }
@@ -19,7 +19,7 @@ impl Binder<'_> {
         let column =
             |(place, ty): (_, &Type)| (String::new(), Typed::new(Expr::Column(place), *ty));
         let row = record(Origin::Constructor, types.iter().enumerate().map(column).collect());
-        self.subqueries.last_mut().expect("It was just added.").conversions = vec![row.expr];
+        let subquery = self.add_subquery(query, SubqueryKind::Row, vec![row.expr], Vec::new());
         let field = |(place, ty): (usize, Type)| {
             let pair = vec![subquery.clone(), Expr::Constant(place.into(), Type::Int4)];
             Typed::new(Expr::Call(&overloads("record/field")[0], pair), ty)

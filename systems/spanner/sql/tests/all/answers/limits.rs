@@ -108,3 +108,15 @@ fn explain_prints_xml_and_yaml() {
     ];
     assert_eq!(run(&mut session, &format!("explain (format yaml) {query}")), yaml.join("\n"));
 }
+
+#[test]
+fn a_statement_that_has_no_plan_is_neither_stored_nor_skipped() {
+    let statements = [
+        "create function f() returns void language sql
+            begin atomic update t set (a, b) = (select t.a, (random() * 9)::int); end",
+        "create view v as select 1 union all
+            select 1 from t right join lateral (select t.a) s on true",
+        "with w as (select 1 from t right join lateral (select t.a) s on true) select 1",
+    ];
+    assert_eq!(accepted("create table t (a int, b int)", &statements), [""; 0]);
+}

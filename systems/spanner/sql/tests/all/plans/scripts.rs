@@ -41,7 +41,10 @@ fn outcome(shop: &mut Shop, statement: &str) -> String {
     shop.map.rows.store(0, SeqCst);
     let output = shop.run(statement);
     if plan.starts_with("ERROR") {
-        assert!(!output.contains("ERROR"), "{statement}: {output}");
+        let code = statement.lines().find(|line| !line.starts_with("--")).unwrap_or_default();
+        let is_setup =
+            ["create ", "alter ", "analyze", "set "].iter().any(|it| code.starts_with(it));
+        assert!(is_setup && !output.contains("ERROR"), "{statement}: {plan}, {output}");
         return String::new();
     }
     let rows = Vec::from_iter(output.lines());
