@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 use crate::Task;
-use crate::database::lock;
+use crate::sync::lock;
 
 /// The place where statements keep the rows for which they lack the memory.
 pub trait TemporaryFiles: Send + Sync {

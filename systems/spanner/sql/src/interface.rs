@@ -1,16 +1,12 @@
 //! The two sides of a session: the map below it, and the client above it.
 
-use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
 use spanner_keys::{Refusal, Request, Response, Timestamp, TransactionNumber};
 use spanner_values::{Report, Result};
 
-use crate::{Encoding, TemporaryFiles};
-
-/// A boxed future.
-pub type Task<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+use crate::{Encoding, Task, TemporaryFiles};
 
 /// The transactional map, and the rest of a node's environment.
 pub trait Map: Send + Sync {

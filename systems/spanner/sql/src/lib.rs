@@ -14,7 +14,6 @@ mod bind;
 mod catalog;
 mod copy;
 mod database;
-mod define;
 mod encoding;
 mod files;
 mod interface;
@@ -22,29 +21,31 @@ mod logical;
 mod login;
 mod notify;
 mod plan;
+mod prepared;
 mod rewrite;
 mod role_migration;
-mod routine;
 mod run;
 mod session;
 mod settings;
 mod statistics;
 mod store;
 mod survivor;
+mod sync;
 mod system;
 mod temporary;
 
 pub use account::Accounts;
-pub use activity::{SLOW, SessionSummary, SlowStatement, TableSummary};
+pub use activity::{SessionSummary, TableSummary};
 pub use copy::fuzz_copy;
-pub use database::{Database, Sizes};
+pub use database::{Database, SLOW, SlowStatement};
 pub use encoding::Encoding;
 pub use files::{MemoryFiles, TemporaryFile, TemporaryFiles};
-pub use interface::{Client, Column, Limits, Map, Message, Status, Task};
+pub use interface::{Client, Column, Limits, Map, Message, Status};
 pub use session::{Canceller, Session};
 pub use spanner_values::{Error, Report, Result, code};
-pub use store::{MemoryMap, RowFilters};
+pub use store::{MemoryMap, RowFilters, Sizes};
 pub use survivor::{Review, review_recent_rows, review_streamed_rows, review_survivor};
+pub use sync::Task;
 
 /// The stack that a thread needs to run sessions. The deepest statement takes a few kilobytes for
 /// each of its levels.

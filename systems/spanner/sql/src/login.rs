@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use crate::catalog::{Catalog, Class, FIRST_DATABASE, FIRST_OID, Kind, Object, SUPERUSER};
-use crate::database::lock;
+use crate::sync::lock;
 
 pub const INVALID_AUTHORIZATION: &str = "28000";
 

@@ -13,10 +13,10 @@ use spanner_keys::Timestamp;
 use spanner_values::{Result, quote_name};
 
 use crate::catalog::{self, Object, lease_key};
-use crate::database::lock;
 use crate::login::Login;
 use crate::settings::Settings;
 use crate::store::{Access, Transaction};
+use crate::sync::lock;
 use crate::{Client, Database, Message, Session, Task};
 
 const ROUND: Duration = Duration::from_secs(1);
@@ -74,12 +74,6 @@ impl Database {
     #[inline(never)]
     fn review_temporary_schemas_boxed(&self, renews: bool) -> Task<'_, ()> {
         Box::pin(self.review_temporary_schemas(renews))
-    }
-
-    /// Returns whether a session still has a schema, or `None` if that is not of this node.
-    pub(crate) fn is_in_use(&self, schema: &str) -> Option<bool> {
-        let login = lock(&self.temporary_schemas).get(schema)?.upgrade();
-        Some(login.is_some_and(|it| it.needs_schema(schema)))
     }
 
     async fn renew_lease(&self, schema: u32) -> Result<()> {

@@ -6,15 +6,11 @@
 mod locks;
 mod progress;
 mod questions;
-mod registry;
-mod slow;
 mod summary;
 mod survey;
 
 pub use locks::{Lockable, SessionLock};
-pub use progress::{BuildPhase, IndexBuild, Progress};
+pub use progress::Progress;
 pub use questions::Interruption;
-pub use registry::{Activity, Registration, Registry, State, shorten_query};
-pub use slow::{SLOW, SlowStatement, SlowStatements};
 pub use summary::{SessionSummary, TableSummary};
 pub use survey::{Found, Survey};

@@ -1,36 +1,9 @@
 //! The progress of the indexes and columns that are being built.
 
-use serde::{Deserialize, Serialize};
 use spanner_keys::SessionNumber;
 
 use crate::Database;
-
-/// The state of one build.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-pub struct IndexBuild {
-    pub table: u32,
-    /// It is [`IndexBuild::NO_INDEX`] for a new column.
-    pub index: u32,
-    pub is_concurrent: bool,
-    pub phase: BuildPhase,
-    /// The rows of this phase so far, and those of the whole table once it is scanned.
-    pub rows_done: u64,
-    pub rows_total: u64,
-}
-
-impl IndexBuild {
-    pub const NO_INDEX: u32 = 0;
-}
-
-#[derive(Clone, Copy, Serialize, Deserialize)]
-pub enum BuildPhase {
-    /// It reads the table, and writes the entries of a large one in batches.
-    Scanning,
-    /// It sorts and buffers the entries of a small table.
-    Loading,
-    /// It locks the table, and looks for the rows that clients have changed meanwhile.
-    Validating,
-}
+use crate::database::{BuildPhase, IndexBuild};
 
 /// Shows a session's build until it is dropped.
 pub struct Progress {

@@ -7,10 +7,8 @@ use spanner_keys::report::Locks;
 use spanner_keys::{Request, Response, SessionNumber};
 use spanner_values::error;
 
-use super::IndexBuild;
-use super::registry::Activity;
-use super::slow::SlowStatement;
 use crate::catalog::{decode, encode};
+use crate::database::{Activity, IndexBuild, SlowStatement};
 use crate::store::within;
 use crate::{CATALOG_END, Database};
 

@@ -10,10 +10,9 @@ use spanner_syntax::mask_constants;
 use spanner_values::UNIX_EPOCH;
 
 use super::questions::Question;
-use super::registry::State;
-use super::slow::{SlowStatement, elapsed};
 use super::survey::Found;
 use crate::Database;
+use crate::database::{SlowStatement, State, elapsed};
 use crate::store::Transaction;
 
 /// The time after which the node's own copy of the catalog must do.

@@ -9,8 +9,7 @@ use spanner_keys::report::Name;
 
 use super::locks::{Lockable, SessionLock};
 use super::questions::{Answer, Interruption, Question};
-use super::registry::Activity;
-use super::slow::SlowStatement;
+use crate::database::{Activity, SlowStatement};
 use crate::{Database, Task};
 
 /// A session with its node.

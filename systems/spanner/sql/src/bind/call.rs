@@ -84,7 +84,7 @@ impl Binder<'_> {
             _ => self.exprs(&call.arguments)?,
         };
         self.note_built_in_call(call, &arguments);
-        self.footprint.reads_catalog |= crate::system::reads_catalog(name);
+        self.footprint.reads_catalog |= reads_catalog(name);
         if let ([only], None, Some(ty)) = (&arguments[..], &call.name.schema, Type::from_name(name))
             && (only.ty == Type::Unknown || overloads(name).is_empty())
         {
@@ -340,4 +340,11 @@ pub(super) fn without_sets(conditional: Expr) -> Result<Expr> {
         fail!(UNSUPPORTED, "set-returning functions are not allowed in CASE or COALESCE");
     }
     Ok(conditional)
+}
+
+/// Returns whether a function needs the latest catalog.
+fn reads_catalog(name: &str) -> bool {
+    let prefixes = ["pg_get_", "pg_has_", "pg_identify_", "has_", "to_reg", "current_schema"];
+    let suffixes = ["_is_visible", "_description", "_size", "format_type", "_last_value"];
+    prefixes.iter().any(|it| name.starts_with(it)) || suffixes.iter().any(|it| name.ends_with(it))
 }

@@ -4,6 +4,7 @@
 //! enclosing level. The binder reads only the catalog, and knows no statistics and no costs.
 
 mod aggregate_order;
+mod body;
 mod call;
 mod change;
 mod collations;
@@ -46,12 +47,13 @@ use std::sync::Arc;
 use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, error, fail};
 
-use crate::catalog::{Catalog, Derivation, Namespace, Relation, Table, privilege};
+use crate::catalog::{Catalog, Derivation, Namespace, Relation, Table, layout, privilege};
 use crate::logical::{
     Aggregate, Capture, CommonQuery, Field, Footprint, LogicalPlan, Query, Subquery, Typed, Window,
     Work,
 };
 
+pub use body::{analyze_body, check_body, heading};
 pub use conditions::{condition_columns, condition_reads};
 pub use declared::DeclaredParameters;
 pub use derivation::without_collate;
@@ -491,7 +493,7 @@ impl<'a> Binder<'a> {
         let oid = fields.first().map_or(0, |it| it.origin.0);
         let mut own = self.catalog.relations.get(&oid).map(Relation::properties);
         if !self.names.scope.is_stored {
-            own = own.or_else(|| Some(&crate::system::with_oid(oid)?.properties));
+            own = own.or_else(|| Some(&layout::with_oid(oid)?.properties));
         }
         match own {
             Some(own) => self.names.schema(schema).is_some_and(|it| it.oid == own.schema),

@@ -5,9 +5,8 @@ use spanner_values::{Error, Expr, Result, Type, fail, overloads};
 
 use super::Binder;
 use super::from::stored_fields;
-use crate::catalog::Table;
+use crate::catalog::{SystemTable, Table};
 use crate::logical::{Field, FromItem, Query, Source, Typed};
-use crate::system::SystemTable;
 
 impl Binder<'_> {
     /// Adds a table of the system. The column after its own is `tableoid`, which `*` leaves out.

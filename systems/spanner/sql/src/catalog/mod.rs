@@ -5,11 +5,13 @@
 //! All databases share it. `format.rs` says how a definition is stored, and how to extend it.
 
 mod access;
+mod aliases;
 mod citext;
 mod composite;
 mod declared;
 mod derivation;
 mod format;
+pub mod layout;
 mod namespace;
 mod object;
 mod partition;
@@ -22,11 +24,13 @@ mod signatures;
 mod stored;
 mod version_1;
 
+pub use aliases::procedure;
 pub use citext::CITEXT;
 pub use composite::Composite;
 pub use declared::{Declared, Element, RowType};
 pub use derivation::{Derivation, is_collatable};
 pub use format::{decode, encode, encode_relation};
+pub use layout::SystemTable;
 pub use namespace::*;
 pub use object::*;
 pub use partition::*;

@@ -30,8 +30,7 @@ pub use select::{Aggregate, Grouping, GroupingSet, Select, SortKey, Window};
 use spanner_syntax::ast::{ExplainOptions, SetOperator};
 use spanner_values::Expr;
 
-use crate::catalog::Relation;
-use crate::system::SystemTable;
+use crate::catalog::{Relation, SystemTable};
 
 pub struct LogicalPlan {
     pub work: Work<Query>,

@@ -7,9 +7,9 @@ use spanner_values::Expr;
 
 use super::access::Scan;
 use super::estimate::Estimate;
+use crate::catalog::SystemTable;
 use crate::logical::{self, Capture, Grouping, Locking, SortKey, SubqueryKind, Window};
 use crate::statistics::PlanBasis;
-use crate::system::SystemTable;
 
 pub type Work = logical::Work<Arc<Plan>>;
 pub type Change = logical::Change<Arc<Plan>>;

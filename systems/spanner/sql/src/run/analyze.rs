@@ -4,8 +4,8 @@ use spanner_syntax::ast::Name;
 use spanner_values::{Result, code};
 
 use super::Context;
+use crate::catalog::layout;
 use crate::statistics::sample_table;
-use crate::system;
 
 impl Context {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
@@ -18,7 +18,7 @@ impl Context {
             match visible.find(name) {
                 Ok((_, oid)) => tables.extend(catalog.family(oid)),
                 // A system table has no stored rows.
-                Err(_) if system::find(name.schema.as_deref(), &name.name).is_some() => {}
+                Err(_) if layout::find(name.schema.as_deref(), &name.name).is_some() => {}
                 Err(error) => return Err(error),
             }
         }
@@ -28,7 +28,7 @@ impl Context {
         if !tag.ends_with("ANALYZE") {
             return Ok(tag.into());
         }
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         for table in tables.iter().filter(|it| !it.is_partitioned()) {
             let scan = sample_table(&*database.map, self.transaction.id.session, table);
             match self.transaction.race(Box::pin(scan)).await? {

@@ -9,9 +9,9 @@ use spanner_syntax::ast::{Alteration, Definition, ObjectKind};
 use spanner_values::{Result, Row, Type, UNIX_EPOCH, Value, code, error, fail};
 
 use super::Context;
-use crate::activity::{Activity, Found, Interruption, Survey};
-use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER};
-use crate::system::SystemTable;
+use crate::activity::{Found, Interruption, Survey};
+use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER, SystemTable};
+use crate::database::Activity;
 
 /// The microseconds for which a statement uses one survey, so that its rows share it.
 const SURVEY_LIFE: i64 = 100_000;
@@ -29,7 +29,7 @@ impl Context {
         name: &str,
         arguments: &[Value],
     ) -> Result<Option<Value>> {
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let port = |address: Option<SocketAddr>| address.map(|it| i32::from(it.port())).into();
         Ok(Some(match (name, arguments) {
             ("pg_notify", [channel, payload]) => {
@@ -44,7 +44,7 @@ impl Context {
                 (database.listeners.most_bytes() as f64 / database.sizes.queued_bytes as f64).into()
             }
             ("pg_stat_clear_snapshot", _) => {
-                self.transaction.survey = None;
+                self.survey = None;
                 "".into()
             }
             ("pg_blocking_pids", [id]) => {
@@ -70,7 +70,7 @@ impl Context {
 
     pub(super) async fn surveyed_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
         if table.shows_index_builds() && !self.transaction.is_replay {
-            let database = self.transaction.database.clone();
+            let database = self.database.clone();
             let survey = self.transaction.race(Box::pin(database.find_index_builds())).await?;
             self.warn_of_gaps(&survey);
             return table.surveyed_rows(
@@ -114,7 +114,7 @@ impl Context {
     }
 
     async fn wait_until_unused(&mut self, oid: u32, name: &str, is_forced: bool) -> Result<()> {
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let deadline = self.clock() + LEAVING_PATIENCE.as_micros() as i64;
         loop {
             let survey =
@@ -144,10 +144,10 @@ impl Context {
 
     /// Returns the sessions and locks of all nodes, and the time of that survey.
     async fn survey(&mut self) -> Result<(Arc<Survey>, i64)> {
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         if self.transaction.is_replay {
             return Ok(Default::default());
-        } else if let Some((survey, time)) = &self.transaction.survey
+        } else if let Some((survey, time)) = &self.survey
             && (0..SURVEY_LIFE).contains(&(self.clock() - time))
         {
             return Ok((survey.clone(), *time));
@@ -156,7 +156,7 @@ impl Context {
         self.frame.budget.check(survey.size())?;
         self.warn_of_gaps(&survey);
         let now = self.clock();
-        Ok(self.transaction.survey.insert((survey.into(), now)).clone())
+        Ok(self.survey.insert((survey.into(), now)).clone())
     }
 
     /// Ends a session. With a timeout in milliseconds, it waits for that end.
@@ -167,7 +167,7 @@ impl Context {
         let Some(target) = self.interrupt(process_id, Interruption::Terminate).await? else {
             return Ok(false);
         };
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let deadline = self.clock().saturating_add(timeout.saturating_mul(1000));
         while timeout > 0 && !self.transaction.race(Box::pin(database.has_ended(&target))).await? {
             if self.clock() >= deadline {
@@ -184,8 +184,8 @@ impl Context {
         if self.transaction.is_replay {
             return Ok(None);
         }
-        let database = self.transaction.database.clone();
-        let known = self.transaction.survey.as_ref().and_then(|it| it.0.session(process_id));
+        let database = self.database.clone();
+        let known = self.survey.as_ref().and_then(|it| it.0.session(process_id));
         let target = if let Some(known) = known {
             known.clone()
         } else {

@@ -15,8 +15,9 @@ use spanner_values::stored::{decode_row, encode_row};
 use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
 use super::{Context, TablePages, duplicate_error};
-use crate::activity::{IndexBuild, Progress};
+use crate::activity::Progress;
 use crate::catalog::{Table, index_prefix};
+use crate::database::IndexBuild;
 use crate::logical::Rules;
 use crate::store::{
     Access, Cursor, Entry, Isolation, Locked, PAGE_ROWS, Transaction, prefix_span, refusal_error,
@@ -263,7 +264,7 @@ impl Context {
         if !committed.is_ok_and(|it| it.columns.len() == position) {
             return Ok(());
         }
-        let owner = (&self.transaction.database, self.transaction.signal.session);
+        let owner = (&self.database, self.transaction.signal.session);
         let mut progress = Progress::begin(owner, (table.oid, IndexBuild::NO_INDEX), false);
         let mut cursor = [rows_of(table)];
         while !cursor[0].is_done() {

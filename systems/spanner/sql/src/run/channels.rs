@@ -9,8 +9,7 @@ use spanner_values::{Result, fail};
 
 use super::Context;
 use crate::Database;
-use crate::notify::Notification;
-use crate::store::{Transaction, refusal_error, within};
+use crate::store::{Notification, refusal_error, within};
 
 /// PostgreSQL's limits, in bytes.
 const MAX_CHANNEL_BYTES: usize = 63;
@@ -31,13 +30,8 @@ pub struct Channels {
 }
 
 impl Channels {
-    pub fn new(transaction: &Transaction) -> Channels {
-        Channels {
-            names: BTreeSet::new(),
-            is_changing: false,
-            database: transaction.database.clone(),
-            session: transaction.signal.session,
-        }
+    pub fn new(database: &Database, session: SessionNumber) -> Channels {
+        Channels { names: BTreeSet::new(), is_changing: false, database: database.clone(), session }
     }
 }
 
@@ -92,7 +86,7 @@ impl Context {
 
     /// Begins to listen on the new channels before the commit, so that it misses none of its own.
     pub async fn begin_listening(&mut self) -> Result<()> {
-        let Context { transaction, channels, .. } = self;
+        let Context { database, transaction, channels, .. } = self;
         let Some(wanted) = transaction.pending.changed_channels(&channels.names) else {
             return Ok(());
         };
@@ -103,7 +97,6 @@ impl Context {
         let new = Vec::from_iter(wanted.difference(&channels.names));
         if !new.is_empty() {
             let now = transaction.race(Box::pin(transaction.pass_present())).await?;
-            let database = &transaction.database;
             let since = now.map_err(refusal_error)?;
             database.listeners.add(&transaction.signal, database.login.database, &new, since);
         }
@@ -134,7 +127,7 @@ impl Context {
     /// Waits until the notifications of a commit are queued, which its client expects. After a
     /// failure they come later.
     pub async fn await_notifications(&self, commit: Timestamp) {
-        let database = &self.transaction.database;
+        let database = &self.database;
         let read = async {
             while database.listeners.position() < commit
                 && database.read_notifications().await == Ok(true)

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use super::{Context, Timings, release};
 use crate::catalog::Catalog;
-use crate::database::lock;
-use crate::notify::PendingMark;
-use crate::routine::DeferredMark;
+use crate::run::routine::DeferredMark;
 use crate::settings::Settings;
-use crate::store::{LockMark, Mark};
+use crate::store::{LockMark, Mark, PendingMark};
+use crate::sync::lock;
 
 pub struct Checkpoint {
     mark: Mark,

@@ -12,7 +12,8 @@ use spanner_values::{Result, Row};
 
 use super::backfill::{LEAST_STAGED_BYTES, index_bytes};
 use super::{Context, TablePages, duplicate_error};
-use crate::activity::{BuildPhase, Progress};
+use crate::activity::Progress;
+use crate::database::BuildPhase;
 use crate::logical::Rules;
 use crate::store::{Access, Entry, Found, Mode, Transaction, prefix_span, row_bytes};
 

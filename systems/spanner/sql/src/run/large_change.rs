@@ -21,7 +21,7 @@ use super::{Context, Operator, RowChange, Spool};
 use crate::catalog::{ForeignKey, Trigger};
 use crate::logical::Action;
 use crate::plan::Plan;
-use crate::routine::Firing;
+use crate::run::routine::Firing;
 use crate::store::{RowFile, row_bytes};
 
 /// The rows of a source may take this part of a statement's memory before its changes go to a file.

@@ -11,6 +11,7 @@ mod common_changes;
 mod concurrent_index;
 mod conflict;
 mod deferred;
+mod define;
 mod explain;
 mod exported_snapshot;
 mod foreign;
@@ -33,6 +34,8 @@ mod operator;
 mod partitions;
 mod queue;
 mod record_keys;
+mod room;
+mod routine;
 mod rows;
 mod scan;
 mod semi_join;
@@ -64,6 +67,7 @@ pub use foreign::pick;
 pub use large_change::Effects;
 pub use locked_ahead::LockedAhead;
 pub use operator::Operator;
+pub use room::check_room;
 pub use rows::{RowChange, duplicate_error};
 pub use sequence::Sequences;
 pub use sequence::suspended_state;
@@ -74,15 +78,16 @@ use spanner_values::{
 pub use spill::Spool;
 pub use table_pages::TablePages;
 
+use self::define::OldNodes;
+use self::routine::{Routines, StatementTriggers};
 pub use self::suspension::Suspensions;
-use crate::Task;
+use crate::activity::Survey;
 use crate::catalog::{Catalog, Namespace};
-use crate::define::OldNodes;
 use crate::plan::Subquery;
-use crate::routine::{Routines, StatementTriggers};
 use crate::settings::{Settings, is_identity};
-use crate::store::{Budget, Command, Transaction, is_true_of};
+use crate::store::{Budget, Command, Store, Transaction, is_true_of};
 use crate::system::SessionRows;
+use crate::{Database, Task};
 
 /// The time in microseconds after which slow expressions let other sessions run.
 const MAX_TURN: u64 = 5_000;
@@ -95,6 +100,7 @@ type Modes = [(&'static str, String); 3];
 
 /// The state of a session that statements use.
 pub struct Context {
+    pub database: Database,
     pub transaction: Transaction,
     pub settings: Settings,
     /// The settings that stay after a commit: those without SET LOCAL.
@@ -122,6 +128,8 @@ pub struct Context {
     pub sequences: Sequences,
     pub routines: Routines,
     pub notices: Vec<(&'static str, Report)>,
+    /// The sessions of the cluster as the statement has last seen them, and the time of that.
+    pub survey: Option<(Arc<Survey>, i64)>,
     pub frame: Frame,
     /// The rows since the last pause.
     pub work: usize,
@@ -161,7 +169,7 @@ pub struct Frame {
 
 impl Frame {
     pub fn new(
-        database: &crate::Database,
+        database: &Store,
         subqueries: Arc<[Subquery]>,
         slots: usize,
         parameters: Vec<Value>,
@@ -197,9 +205,9 @@ impl Frame {
 }
 
 impl Context {
-    pub fn new(transaction: Transaction, settings: &Settings) -> Context {
-        let database = transaction.database.login.database;
-        let names = Namespace::of_stored_texts(&transaction.snapshot.catalog, database);
+    pub fn new(database: &Database, transaction: Transaction, settings: &Settings) -> Context {
+        let names =
+            Namespace::of_stored_texts(&transaction.snapshot.catalog, database.login.database);
         let mut context = Context {
             environment: Environment {
                 zone: settings.zone().clone(),
@@ -208,8 +216,10 @@ impl Context {
                 styles: settings.styles(),
             },
             names,
-            frame: Frame::new(&transaction.database, Arc::default(), 0, Vec::new()),
-            channels: channels::Channels::new(&transaction),
+            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
+            channels: channels::Channels::new(database, transaction.signal.session),
+            database: database.clone(),
+            survey: None,
             transaction,
             settings: settings.clone(),
             lasting: settings.clone(),

@@ -8,8 +8,8 @@ use super::Context;
 use crate::catalog::{
     Catalog, Class, Namespace, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
 };
-use crate::database::lock;
 use crate::settings::{REPLICATION_ROLE, TEMP_FILE_LIMIT};
+use crate::sync::lock;
 
 /// The role of a session whose role is gone. It has only the rights of everyone.
 const NO_ROLE: u32 = u32::MAX;

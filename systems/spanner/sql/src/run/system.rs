@@ -3,9 +3,9 @@
 use spanner_values::{Result, Row, Value, error, fail};
 
 use super::Context;
-use crate::catalog::{Class, Namespace, Relation, Scope, index_prefix, privilege};
+use crate::catalog::{Class, Namespace, Relation, Scope, SystemTable, index_prefix, privilege};
 use crate::store::{Access, Cursor, prefix_span};
-use crate::system::{self, SessionState, SystemTable};
+use crate::system::{self, SessionState};
 
 impl Context {
     pub(super) async fn system_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {

@@ -17,7 +17,7 @@ use super::large_change::{Effects, Spilled};
 use super::rows::generate;
 use super::{Context, RowChange};
 use crate::logical::{Action, Family, Member, Rules};
-use crate::routine::{Event, Firing};
+use crate::run::routine::{Event, Firing};
 
 const INSERT: Event = Event { operation: Operation::Insert, columns: &[] };
 const DELETE: Event = Event { operation: Operation::Delete, columns: &[] };

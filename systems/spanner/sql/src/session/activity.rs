@@ -2,7 +2,7 @@
 
 use super::Session;
 use super::control::Block;
-use crate::activity::{Activity, Registration, State, shorten_query};
+use crate::database::{Activity, Registration, State, shorten_query};
 
 impl Session {
     /// Shows the session to others. Those that the node runs for itself stay hidden.

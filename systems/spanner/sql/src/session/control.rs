@@ -10,13 +10,13 @@ use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, 
 
 use super::output::Output;
 use super::portal::{Arguments, Portal};
-use super::source::Source;
-use super::{Prepared, Session, check_count, undefined_portal};
+use super::{Session, check_count, undefined_portal};
 use crate::Task;
-use crate::database::lock;
+use crate::prepared::{Prepared, Source};
 use crate::run::{Checkpoint, Deferred, duplicate_error, release};
 use crate::settings::{self, is_identity, parse_isolation};
 use crate::store::{Isolation, Mode, Transaction, refusal_error};
+use crate::sync::lock;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -89,6 +89,7 @@ impl Session {
         let age = context.transaction.id.age;
         context.transaction = Transaction::new(&self.database, &context.transaction.signal);
         context.transaction.id.age = age;
+        context.survey = None;
         context.transaction.signal.release_time();
         context.deferred = Deferred::default();
         context.routines.deferred = Default::default();

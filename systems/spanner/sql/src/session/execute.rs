@@ -11,7 +11,6 @@ use spanner_syntax::ast::{Direction, Statement};
 use spanner_values::{Error, Result, Row, Type, Value, code, fail};
 
 use super::Session;
-use super::compile::Compiled;
 use super::control::Block;
 use super::output::Output;
 use super::portal::{Portal, Running};
@@ -19,7 +18,8 @@ use crate::Message;
 use crate::copy::{Format, binary};
 use crate::logical::Action;
 use crate::plan::Work;
-use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator};
+use crate::prepared::Compiled;
+use crate::run::{CONFIRMED_AT_ONCE, Frame, Operator, check_room};
 use crate::store::{Command, Isolation, Mark, Mode};
 
 /// A statement keeps its age, so it wins long before this many attempts.
@@ -102,6 +102,7 @@ impl Session {
             Some(statement) => self.repeat(statement, portal, output, is_last).await,
         };
         self.context.may_restart = false;
+        self.context.survey = None;
         self.context.transaction.end_statement();
         self.context.transaction.buffer.end_command(Command::default());
         self.context.routines.end_statement();
@@ -310,7 +311,7 @@ impl Session {
         output: &mut Output<'_>,
         is_single: bool,
     ) -> Result<Option<String>> {
-        super::room::check(&*self.database.map, statement)?;
+        check_room(&*self.database.map, statement)?;
         self.begin_statement(statement, is_single).await?;
         let compiled = self.current_plan(portal, is_single).await?;
         if self.context.transaction.listing.is_some() {

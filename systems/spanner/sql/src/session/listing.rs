@@ -5,9 +5,10 @@ use std::sync::Arc;
 use spanner_values::{Result, Row, Value, code};
 
 use super::Session;
-use super::compile::Compiled;
+use crate::Database;
 use crate::catalog::{Catalog, Relation};
 use crate::plan::{Plan, Subquery, Work};
+use crate::prepared::Compiled;
 use crate::run::{Context, Frame, Operator};
 use crate::settings::Settings;
 use crate::store::{Budget, Transaction};
@@ -63,8 +64,9 @@ impl Session {
             _ => return Ok(()),
         };
         for query in &self.catalog_queries {
-            let before = query.run(&old, transaction).await?;
-            let after = query.run(transaction.committed_catalog(), transaction).await?;
+            let before = query.run(&self.database, &old, transaction).await?;
+            let after =
+                query.run(&self.database, transaction.committed_catalog(), transaction).await?;
             if before.is_none() || before != after {
                 transaction.listing.as_mut().expect("It has an outdated one.").is_fixed = true;
                 return Ok(());
@@ -76,13 +78,17 @@ impl Session {
 
 impl CatalogQuery {
     /// Returns the rows under a catalog, or `None` if the query fails there. It has no effects.
-    async fn run(&self, catalog: &Arc<Catalog>, caller: &Transaction) -> Result<Option<Vec<Row>>> {
-        let database = &caller.database;
+    async fn run(
+        &self,
+        database: &Database,
+        catalog: &Arc<Catalog>,
+        caller: &Transaction,
+    ) -> Result<Option<Vec<Row>>> {
         let mut transaction = Transaction::new(database, &caller.signal);
         transaction.deadline = caller.deadline;
         transaction.is_replay = true;
         transaction.snapshot.catalog = catalog.clone();
-        let mut context = Context::new(transaction, &self.settings);
+        let mut context = Context::new(database, transaction, &self.settings);
         context.is_read_only = true;
         context.frame =
             Frame::new(database, self.subqueries.clone(), self.slots, self.parameters.clone());

@@ -12,30 +12,26 @@ mod open_portals;
 mod output;
 mod parameters;
 mod portal;
-mod room;
-mod source;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use compile::Prepared;
-use compile::{Compiled, Described, MAX_SHARED_TEXT};
+use compile::{Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
 use listing::CatalogQuery;
 use output::Output;
-pub use output::PACKET_BYTES;
 use parameters::SentValues;
 use portal::{Arguments, Portal};
-pub use room::check as check_room;
 use spanner_keys::Timestamp;
 use spanner_syntax::ast::{Definition, Statement};
 use spanner_values::{Error, Report, Result, Value, error, fail};
 
-use crate::activity::Registration;
 use crate::catalog::FIRST_OID;
+use crate::database::Registration;
 use crate::login::{INVALID_AUTHORIZATION, needs_roles};
+use crate::prepared::{Compiled, Prepared};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
 use crate::store::{Budget, Isolation, Signal, Transaction};
@@ -106,7 +102,8 @@ impl Canceller {
 
 impl Session {
     pub(crate) fn new(database: &Database, settings: Settings) -> Session {
-        let context = Context::new(Transaction::new(database, &database.new_signal()), &settings);
+        let transaction = Transaction::new(database, &database.new_signal());
+        let context = Context::new(database, transaction, &settings);
         Session {
             database: database.clone(),
             context,
@@ -381,7 +378,7 @@ impl Session {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
             return self.end_implicit().await;
         }
-        let statements = source::parse_with_sources(text)?;
+        let statements = crate::prepared::parse_with_sources(text)?;
         let (count, mut unflushed) = (statements.len(), 0);
         if count == 0 {
             client.send(Message::Empty);

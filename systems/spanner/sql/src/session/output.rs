@@ -2,12 +2,10 @@
 
 use spanner_values::{Environment, Result, Type, Value};
 
-use super::compile::Compiled;
 use crate::copy::{Format, binary};
+use crate::prepared::Compiled;
 use crate::run::{Context, Spool};
 use crate::{Client, Column, Encoding, Message};
-
-pub const PACKET_BYTES: usize = 64 << 10;
 /// A generous estimate of a command tag or a notice.
 const TAG_BYTES: usize = 64;
 

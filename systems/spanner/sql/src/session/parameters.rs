@@ -5,9 +5,10 @@ use spanner_syntax::ast;
 use spanner_values::{Environment, Error, Expr, Result, Type, Value, fail};
 
 use super::Session;
-use super::compile::{Compiled, Described};
+use super::compile::Described;
 use crate::bind::{Binder, DeclaredParameters};
 use crate::catalog::{Column, Declared, FIRST_OID, Object};
+use crate::prepared::Compiled;
 use crate::run::Context;
 use crate::{Encoding, Task};
 

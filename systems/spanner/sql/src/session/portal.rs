@@ -5,10 +5,10 @@ use std::sync::Arc;
 use spanner_keys::Timestamp;
 use spanner_values::{Environment, Result, Type, Value, fail};
 
-use super::compile::{Compiled, Prepared};
 use super::cursors::{Declaration, Origin, StoredRows};
 use crate::CHANGED_RESULT;
 use crate::copy::Format;
+use crate::prepared::{Compiled, Prepared};
 use crate::run::{Context, Frame, LockedAhead, Operator};
 use crate::store::Budget;
 

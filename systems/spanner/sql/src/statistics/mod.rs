@@ -22,7 +22,7 @@ use spanner_keys::Timestamp;
 
 use crate::Map;
 use crate::catalog::Catalog;
-use crate::database::lock;
+use crate::sync::lock;
 
 /// The time between two searches for tables whose statistics are due.
 pub const REFRESH_PERIOD: Duration = Duration::from_secs(1);

@@ -10,11 +10,11 @@ use spanner_keys::{Refusal, Request, Response, Timestamp, Write};
 use spanner_values::{Result, fail};
 
 use super::cursor::prefix_span;
+use super::shared::CATALOG_WAIT;
 use super::signal::within;
+use super::slots::Slot;
 use super::transaction::{Mode, Snapshot, Transaction};
 use crate::catalog::{self, HEADER_KEY, Relation};
-use crate::database::CATALOG_WAIT;
-use crate::notify::Slot;
 
 /// The time for which a cancelled commit waits for its outcome. That covers a commit wait of a
 /// whole lease of 2 s, as after an election.

@@ -318,7 +318,6 @@ impl Transaction {
 
     /// Lets a transaction at READ COMMITTED forget what only its last statement has needed.
     pub fn end_statement(&mut self) {
-        self.survey = None;
         if self.mode != Mode::Committed || self.has_cursor {
             return;
         }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use spanner_keys::*;
 
 use super::RowFilters;
-use crate::database::lock;
+use crate::sync::lock;
 use crate::{Map, Task};
 
 /// Pages are short, so that tests cross their ends.

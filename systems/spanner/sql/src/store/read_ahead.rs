@@ -24,7 +24,7 @@ use super::buffer::Budget;
 use super::cursor::{Cursor, Entry};
 use super::transaction::{Mode, Transaction};
 use crate::Task;
-use crate::database::lock;
+use crate::sync::lock;
 
 /// The parts that read at the same time: one for each of three nodes, and one more because
 /// neighbouring ranges may have the same leader.

@@ -12,7 +12,7 @@ use spanner_values::{Error, Result, Row, TransientFormat, code, error};
 
 use super::{Transaction, row_bytes};
 use crate::TemporaryFile;
-use crate::database::lock;
+use crate::sync::lock;
 
 const CONFIGURATION_LIMIT_EXCEEDED: &str = "53400";
 const IO_ERROR: &str = "58030";

@@ -11,7 +11,7 @@ use spanner_keys::{SessionNumber, Timestamp};
 use spanner_values::{Error, Result, error};
 
 use super::row_file::DiskUsage;
-use crate::database::lock;
+use crate::sync::lock;
 use crate::{Map, Task};
 
 /// The part of a session that all its transactions share with other tasks.

@@ -24,15 +24,14 @@ use super::buffer::Buffer;
 use super::errors::refusal_error;
 use super::isolation::Isolation;
 use super::listing::Listing;
+use super::pending::Pending;
 use super::read_log::ReadLog;
 use super::savepoints::{LockMarks, ReleasedGuard};
 use super::signal::Signal;
 use super::skipping::SkippingReads;
-use super::{PAGE_ROWS, prefix_span};
-use crate::activity::Survey;
+use super::{PAGE_ROWS, Store, prefix_span};
+use crate::Task;
 use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
-use crate::notify::Pending;
-use crate::{Database, Task};
 
 /// A catalog, and a time up to which it has every change.
 #[derive(Clone, Default)]
@@ -60,7 +59,7 @@ pub struct Restart {
 }
 
 pub struct Transaction {
-    pub database: Database,
+    pub database: Store,
     pub signal: Arc<Signal>,
     /// The time at which the statement times out.
     pub deadline: Option<Timestamp>,
@@ -106,8 +105,6 @@ pub struct Transaction {
     pub staged_indexes: Vec<(u32, u8)>,
     pub buffer: Buffer,
     pub pending: Pending,
-    /// The sessions of the cluster as the statement has last seen them, and the time of that.
-    pub survey: Option<(Arc<Survey>, i64)>,
     /// Whether it only repeats a query of system tables. It then sees and interrupts no session.
     pub is_replay: bool,
     pub(super) lock_marks: LockMarks,
@@ -121,7 +118,7 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    pub fn new(database: &Database, signal: &Arc<Signal>) -> Transaction {
+    pub fn new(database: &Store, signal: &Arc<Signal>) -> Transaction {
         Transaction {
             database: database.clone(),
             signal: signal.clone(),
@@ -151,7 +148,6 @@ impl Transaction {
             staged_indexes: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
             pending: Pending::new(database),
-            survey: None,
             is_replay: false,
             lock_marks: LockMarks::default(),
             has_locks: false,

@@ -3,8 +3,9 @@
 use spanner_values::{Environment, Result, Row, Type, Value};
 
 use super::SystemTable;
-use crate::activity::{Activity, BuildPhase, IndexBuild, Lockable, SessionLock, State, Survey};
+use crate::activity::{Lockable, SessionLock, Survey};
 use crate::catalog::{Namespace, READ_ALL_STATS};
+use crate::database::{Activity, BuildPhase, IndexBuild, State};
 
 /// The columns between `application_name` and `query` that depend on the session.
 const PRIVATE_COLUMNS: usize = 9;

@@ -6,8 +6,8 @@ use std::borrow::Cow;
 use spanner_values::{Expr, Type};
 
 use super::Names;
-use super::layout::TABLES;
 use crate::bind::{Binder, neutral_environment};
+use crate::catalog::layout::TABLES;
 use crate::catalog::{CheckOption, Column, Index, Key, Properties, Relation, Table, row_type_oid};
 
 /// The first OID of the things that the catalog gives none: defaults, and labels of enums. They are

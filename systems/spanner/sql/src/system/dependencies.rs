@@ -7,16 +7,15 @@ use spanner_syntax::parse_name;
 use spanner_values::Row;
 
 use super::constraints::{self, Holder, Rule};
-use super::layout::class;
 use super::objects::class_of;
 use super::types::operator_class;
 use super::{Names, classes, triggers};
-use crate::bind::{Binder, StoredText, neutral_environment};
+use crate::bind::{Binder, StoredText, analyze_body, neutral_environment};
+use crate::catalog::layout::class;
 use crate::catalog::{
     CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
     TRIGRAMS, Table, View, row_type_oid,
 };
-use crate::routine::analyze_body;
 
 /// The codes of `deptype`.
 const NORMAL: &str = "n";

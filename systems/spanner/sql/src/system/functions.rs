@@ -6,21 +6,14 @@ use spanner_values::{Error, Record, Result, Type, Value, overloads, quote_name};
 use super::definitions::{
     constraint_definition, expression, index_column, index_definition, view_definition,
 };
-use super::layout::{self, class};
 use super::objects::{class_of, comment};
 use super::privileges::{default_acl, has_privilege};
 use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
+use crate::catalog::layout::{self, class};
 use crate::catalog::{FIRST_OID, Relation, Table};
 use crate::settings::Settings;
 
 const VERSION: &str = concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")");
-
-/// Returns whether a function needs the latest catalog.
-pub fn reads_catalog(name: &str) -> bool {
-    let prefixes = ["pg_get_", "pg_has_", "pg_identify_", "has_", "to_reg", "current_schema"];
-    let suffixes = ["_is_visible", "_description", "_size", "format_type", "_last_value"];
-    prefixes.iter().any(|it| name.starts_with(it)) || suffixes.iter().any(|it| name.ends_with(it))
-}
 
 /// Calls a function whose arguments are not NULL.
 pub fn call(

@@ -1,11 +1,5 @@
 //! The tables of `pg_catalog` and `information_schema`, and the functions that read the catalog.
 //!
-//! `layouts.txt` has a paragraph for each table: its name, its OID, its kind and its columns. A
-//! column is `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree, where `~` is NULL. The other
-//! values come from the table's source, in order. With `NAME:TYPE@FUNCTION` the source gives the
-//! argument of a function, which runs only if a query reads the column. A table without a source is
-//! empty. A column whose true value is unknown is left out, and so refused.
-//!
 //! # Differences from PostgreSQL
 //!
 //! - The tables of policies, publications, foreign data, text search and large objects are empty.
@@ -34,8 +28,6 @@ mod constraints;
 mod definitions;
 mod dependencies;
 mod functions;
-mod layout;
-mod names;
 mod objects;
 mod partitions;
 mod pretty;
@@ -48,12 +40,11 @@ mod triggers;
 mod types;
 mod view_lines;
 
-pub use functions::{call, reads_catalog};
-pub use layout::{SystemTable, find, with_oid};
+pub use functions::call;
 pub use session::{SessionRows, SessionState};
 use spanner_values::Row;
 
-use crate::catalog::Namespace;
+use crate::catalog::{Namespace, SystemTable};
 
 type Names = std::sync::Arc<Namespace>;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use spanner_values::{Row, Value};
 
-use super::layout::class;
 use super::privileges::acl;
 use super::{Names, constraints, triggers};
+use crate::catalog::layout::class;
 use crate::catalog::{
     ALL_DATABASES, Class, EXTENSIONS, Kind, Object, PG_CATALOG, Relation, Role, SUPERUSER, Setting,
 };

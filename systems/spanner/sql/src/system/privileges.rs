@@ -3,8 +3,8 @@
 use spanner_syntax::parse_name;
 use spanner_values::{Error, Names as _, Result, Type, Value, error, fail};
 
-use super::{Names, layout};
-use crate::catalog::{Class, EVERYONE, Grant, Properties, Securable, privilege};
+use super::Names;
+use crate::catalog::{Class, EVERYONE, Grant, Properties, Securable, layout, privilege};
 
 /// The role PUBLIC in a question. It is a member of no role.
 const NO_ROLE: u32 = u32::MAX;

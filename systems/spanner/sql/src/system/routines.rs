@@ -6,10 +6,10 @@ use super::Names;
 use super::definitions::expression;
 use super::privileges::acl;
 use super::standard::{database, is_shown};
+use crate::bind::analyze_body;
 use crate::catalog::{
     Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, type_with_oid,
 };
-use crate::routine::analyze_body;
 
 pub const INTERNAL_LANGUAGE: u32 = 12;
 const C_LANGUAGE: u32 = 13;

@@ -276,7 +276,7 @@ fn type_facts(column: &Column) -> Row {
 /// Returns the whole names of a column's domain and of its type.
 fn type_names(names: &Names, column: &Column) -> Row {
     let own = |oid: u32, prefix: &str| {
-        if let Some(table) = super::layout::with_row_type(oid) {
+        if let Some(table) = crate::catalog::layout::with_row_type(oid) {
             return Some(path(names, &table.properties, &[prefix, table.name].concat()));
         }
         let oid = names.catalog.relation_of_type(oid).map_or(oid, |it| it.oid());

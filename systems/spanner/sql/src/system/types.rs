@@ -7,11 +7,11 @@ use spanner_values::{Collation, Row, Type, Value};
 use super::Names;
 use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
-use super::layout::TABLES;
 use super::privileges::acl;
+use crate::catalog::layout::TABLES;
 use crate::catalog::{
     CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE,
-    TRIGRAM_CLASSES, TRIGRAMS, Table, is_trigram_class, row_type_oid,
+    TRIGRAM_CLASSES, TRIGRAMS, Table, is_trigram_class, procedure, row_type_oid,
 };
 
 /// The access method of tables.
@@ -32,13 +32,6 @@ const NAMED_CLASSES: [(Method, &str, Type); 6] = [
     (Method::Btree, "cidr_ops", Type::Inet),
     (Method::Gin, "jsonb_path_ops", Type::Jsonb),
 ];
-
-/// The functions that a `regproc` in a system table can name, with PostgreSQL's OIDs.
-pub static PROCEDURES: LazyLock<Vec<(&str, u32)>> = LazyLock::new(|| {
-    let pairs =
-        include_str!("procedures.txt").split_whitespace().filter_map(|it| it.split_once('='));
-    pairs.map(|(name, oid)| (name, oid.parse().expect("It is a number."))).collect()
-});
 
 static OPERATOR_CLASSES: LazyLock<Vec<OperatorClass>> = LazyLock::new(|| {
     let mut all = Vec::new();
@@ -232,10 +225,6 @@ pub fn collation(ty: Type) -> u32 {
         base if base.category().0 == 'S' => DEFAULT_COLLATION,
         _ => 0,
     }
-}
-
-pub fn procedure(name: &str) -> Option<u32> {
-    PROCEDURES.iter().find(|it| it.0 == name).map(|it| it.1)
 }
 
 /// Returns the type whose operator class serves a type.

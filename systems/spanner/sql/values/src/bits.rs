@@ -1,6 +1,6 @@
 //! Strings of bits. A value is a text of zeros and ones, whose order is that of the bits.
 
-use crate::functions::check_size;
+use crate::size::check_size;
 use crate::{Error, Result, Type, Value, error, fail};
 
 /// The SQLSTATE `string_data_length_mismatch`.

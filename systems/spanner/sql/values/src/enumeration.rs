@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Environment, Result, Value, error, fail};
+use crate::{Result, Value, error, fail};
 
 /// PostgreSQL's limit.
 const MAX_LABEL_BYTES: usize = 63;
@@ -83,12 +83,6 @@ impl Enumeration {
     pub fn label(&self, value: &Value) -> Option<&str> {
         let index = self.labels.binary_search_by(|it| it.0[..].cmp(value.bytes())).ok()?;
         Some(&self.labels[index].1)
-    }
-
-    /// Returns the definition of the enum with an OID.
-    pub(crate) fn find(oid: u32, environment: &Environment) -> Result<&Enumeration> {
-        let found = environment.names.enumeration(oid);
-        found.ok_or_else(|| error!(UNDEFINED_OBJECT, "type with OID {oid} does not exist"))
     }
 
     fn index_of(&self, label: &str) -> Result<usize> {

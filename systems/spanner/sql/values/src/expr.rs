@@ -4,14 +4,12 @@
 //! [`Effect`] that it needs. The caller performs it, and evaluates the expression again with the
 //! results so far. So a branch that is not taken has no effect, and every effect happens once.
 
-use std::cmp::Ordering;
 use std::sync::Arc;
 
-use crate::functions::{Body, Function, Volatility, check_size};
-use crate::record::check_comparable;
-use crate::{
-    Enumeration, Error, Record, Result, Shape, Styles, Type, Value, Zone, cast, code, fit,
-};
+use crate::functions::{Body, Function, Volatility};
+use crate::size::check_size;
+use crate::value::check_comparable;
+use crate::{Comparison, Environment, Error, Record, Result, Shape, Type, Value, cast, code, fit};
 
 /// In a comparison, these stand for finite times outside the range of a timestamp.
 const BEFORE_ALL_TIMES: i64 = i64::MIN + 1;
@@ -122,109 +120,6 @@ impl PartialEq for Expr {
             _ => false,
         };
         is_same_operation && self.arguments() == other.arguments()
-    }
-}
-
-/// An operator of comparison.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(missing_docs)]
-pub enum Comparison {
-    Equal,
-    NotEqual,
-    Less,
-    LessOrEqual,
-    Greater,
-    GreaterOrEqual,
-}
-
-impl Comparison {
-    /// The operators, in the order of their numbers.
-    pub const ALL: [Self; 6] = [
-        Self::Equal,
-        Self::NotEqual,
-        Self::Less,
-        Self::LessOrEqual,
-        Self::Greater,
-        Self::GreaterOrEqual,
-    ];
-
-    /// Returns its symbol.
-    pub fn symbol(self) -> &'static str {
-        ["=", "<>", "<", "<=", ">", ">="][self as usize]
-    }
-
-    /// Returns the operator for swapped arguments.
-    pub fn mirror(self) -> Self {
-        Self::ALL[[0, 1, 4, 5, 2, 3][self as usize]]
-    }
-
-    /// Returns the operator with the opposite result.
-    pub fn negate(self) -> Self {
-        Self::ALL[[1, 0, 5, 4, 3, 2][self as usize]]
-    }
-
-    /// Compares two values. The result is NULL if either is.
-    pub fn apply(self, left: &Value, right: &Value) -> Value {
-        if left.is_null() || right.is_null() {
-            return Value::Null;
-        }
-        Value::Bool(match left.cmp(right) {
-            Ordering::Less => matches!(self, Self::NotEqual | Self::Less | Self::LessOrEqual),
-            Ordering::Equal => {
-                matches!(self, Self::Equal | Self::LessOrEqual | Self::GreaterOrEqual)
-            }
-            Ordering::Greater => {
-                matches!(self, Self::NotEqual | Self::Greater | Self::GreaterOrEqual)
-            }
-        })
-    }
-}
-
-/// The catalog, as values need it: the names that types such as `regclass` stand for, and enums.
-pub trait Names: Send + Sync {
-    /// Returns the OID of a name.
-    fn find(&self, ty: Type, name: &str) -> Result<u32>;
-    /// Returns the name of an OID.
-    fn name(&self, ty: Type, oid: u32) -> Option<String>;
-
-    /// Returns whether `find` and `name` know a type. The other aliases of `oid` are refused.
-    fn has_names_of(&self, ty: Type) -> bool {
-        matches!(ty, Type::Regclass | Type::Regtype | Type::Regnamespace)
-    }
-
-    /// Returns a partitioned relation or a partition, and then the relations above it.
-    fn partition_ancestors(&self, _oid: u32) -> Vec<u32> {
-        Vec::new()
-    }
-
-    /// Returns the quoted name by which a call finds a user's routine.
-    fn routine_name(&self, _oid: u32) -> Option<String> {
-        None
-    }
-
-    /// Returns the enum with an OID.
-    fn enumeration(&self, _oid: u32) -> Option<&Enumeration> {
-        None
-    }
-}
-
-/// The facts that stay the same during a statement.
-#[derive(Clone)]
-pub struct Environment {
-    /// The session's time zone.
-    pub zone: Zone,
-    /// The result of `now()`.
-    pub transaction_start: i64,
-    /// The catalog.
-    pub names: Arc<dyn Names>,
-    /// The text formats of values.
-    pub styles: Styles,
-}
-
-impl Environment {
-    /// Returns the environment in which stored texts are written and read.
-    pub fn with_default_styles(&self) -> Environment {
-        Environment { styles: Styles::default(), ..self.clone() }
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 
-use crate::text::{hex, parse_hex};
+use crate::hex::{hex, parse_hex};
 use crate::{Error, Result, Type, Value, error, fail};
 
 const V4_BITS: u8 = 32;

@@ -10,7 +10,7 @@ use num_bigint::BigInt;
 use crate::numeric::MAX_SCALE;
 use crate::value::lower_case;
 use crate::varint::{put_escaped, put_number, skip_number, take_bytes, take_number};
-use crate::{Error, Interval, Numeric, Result, Value, error, json};
+use crate::{Error, Interval, Numeric, Result, Value, error, jsonb};
 
 /// The version that every release reads. A row has the earliest version that has all its tags.
 const VERSION: u8 = 1;
@@ -130,7 +130,7 @@ pub fn encode_key(value: &Value, key: &mut Vec<u8>) {
             elements.iter().for_each(|element| encode_key(element, key));
             key.push(0);
         }
-        Value::Jsonb(document) => json::stored::encode_key(document, key),
+        Value::Jsonb(document) => jsonb::stored::encode_key(document, key),
         Value::Record(record) => record.fields().iter().for_each(|field| encode_key(field, key)),
     }
 }
@@ -186,7 +186,7 @@ pub(crate) fn encode_value(value: &Value, out: &mut Vec<u8>) {
         }
         Value::Jsonb(document) => {
             let mut bytes = Vec::new();
-            json::stored::encode(document, &mut bytes);
+            jsonb::stored::encode(document, &mut bytes);
             put(tag::JSONB, &[bytes.len() as i64], &bytes);
         }
         Value::Record(_) => put(tag::RECORD, &[], &[]),
@@ -267,7 +267,7 @@ pub(crate) fn decode_value(tag: u8, rest: &mut &[u8], may_be_array: bool) -> Opt
         tag::TEXT => str::from_utf8(take_bytes(rest)?).ok()?.into(),
         tag::CASELESS => Value::Caseless(str::from_utf8(take_bytes(rest)?).ok()?.into()),
         tag::BYTES => Value::Bytes(take_bytes(rest)?.into()),
-        tag::JSONB => json::stored::decode(&mut take_bytes(rest)?, 0)?.into(),
+        tag::JSONB => jsonb::stored::decode(&mut take_bytes(rest)?, 0)?.into(),
         tag::PADDED => Value::Padded(take_padded(rest)?),
         tag::NUMERIC => take_numeric(rest)?.into(),
         tag::INFINITY => Numeric::Infinite(false).into(),

@@ -1,16 +1,16 @@
 //! The text format of values.
 
-use std::fmt::Write as _;
 use std::io::Write as _;
 use std::num::IntErrorKind;
 
+use crate::hex::{hex, parse_hex};
 use crate::json::raw::Raw;
 use crate::json_path::JsonPath;
 use crate::network::{Inet, format_macaddr, parse_macaddr};
 use crate::zoned_time::ZonedTime;
 use crate::{
-    Enumeration, Environment, Error, Interval, Jsonb, Numeric, Result, Type, Value, bits, calendar,
-    error, fail, range, styled,
+    Environment, Error, Interval, Jsonb, Numeric, Result, Type, Value, bits, error, range, styled,
+    time_input,
 };
 
 impl Type {
@@ -50,9 +50,9 @@ impl Type {
             },
             Type::Uuid => parse_uuid(text).ok_or_else(invalid)?.into(),
             Type::Date | Type::Time | Type::Timestamp | Type::TimestampTz => {
-                calendar::parse(self, text, environment)?.into()
+                time_input::parse(self, text, environment)?.into()
             }
-            Type::TimeTz => calendar::parse_zoned_time(text, environment)?.into(),
+            Type::TimeTz => time_input::parse_zoned_time(text, environment)?.into(),
             Type::Interval => Interval::parse_in(text, environment.styles.interval)?.into(),
             _ if self.is_oid_alias() => self.parse_name(text, environment)?.into(),
             Type::Int2Vector | Type::OidVector => {
@@ -67,7 +67,7 @@ impl Type {
             Type::Bit | Type::Varbit => bits::parse(text)?,
             Type::Jsonpath => JsonPath::parse(text)?.to_string().into(),
             Type::Range(scalar) => range::parse(*scalar, text, environment)?,
-            Type::Enum(oid) => Enumeration::find(oid, environment)?.parse(text)?,
+            Type::Enum(oid) => environment.enumeration(oid)?.parse(text)?,
             Type::Composite(columns) if self.is_named_record() => {
                 columns.parse(text, environment)?
             }
@@ -224,27 +224,6 @@ fn format_float(number: f64, is_single: bool, extra_digits: i8) -> String {
         -4..15 if !is_single => number.to_string(),
         exponent => format!("{mantissa}e{exponent:+03}"),
     }
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(2 * bytes.len());
-    for byte in bytes {
-        let _ = write!(text, "{byte:02x}");
-    }
-    text
-}
-
-pub(crate) fn parse_hex(text: &str) -> Result<Vec<u8>> {
-    let digit = |it: char| {
-        let invalid = || error!(INVALID_PARAMETER, "invalid hexadecimal digit: \"{it}\"");
-        it.to_digit(16).map(|digit| digit as u8).ok_or_else(invalid)
-    };
-    let digits = text.chars().filter(|it| !it.is_ascii_whitespace()).map(digit);
-    let digits = digits.collect::<Result<Vec<u8>>>()?;
-    if digits.len() % 2 == 1 {
-        fail!(INVALID_PARAMETER, "invalid hexadecimal data: odd number of digits");
-    }
-    Ok(digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect())
 }
 
 pub(crate) fn parse_escaped(mut rest: &[u8]) -> Option<Vec<u8>> {

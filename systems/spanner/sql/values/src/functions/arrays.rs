@@ -1,7 +1,7 @@
 //! Functions of arrays, and functions that return rows.
 
 use super::{Body, Registry, Series, check_size};
-use crate::record::check_records;
+use crate::value::check_records;
 use crate::{Columns, Error, Record, Result, Type, Value, Zone, code, fail};
 
 static ELEMENT_AND_PLACE: Columns = Columns::new(&[("x", Type::Int2), ("n", Type::Int4)]);

@@ -91,7 +91,7 @@ pub(super) fn add(all: &mut Registry) {
     all.add("pg_tablespace_location", "oid: text", |_, _| Ok("".into()));
     super::partitions::add(all);
     all.add_set("pg_get_keywords", ": text", |_, _| {
-        Ok(Box::new(crate::deparse::keywords().map(|it| Ok(it.into()))))
+        Ok(Box::new(crate::quoting::keywords().map(|it| Ok(it.into()))))
     });
     all.add_records("pg_options_to_table", "_text: record", &OPTION, |a, _| {
         let shape = OPTION.shape();

@@ -3,7 +3,7 @@
 use super::{Body, Registry, Series, check_size, typed};
 use crate::json::convert::{is_structured, separated, to_json, to_key};
 use crate::json::raw::{Raw, checked_json};
-use crate::json::{Quoted, element_at};
+use crate::jsonb::{Quoted, element_at};
 use crate::{AggregateKind, Columns, Environment, Record, Result, Type, Value, fail};
 
 pub(super) static TEXT_MEMBER: Columns =

@@ -2,8 +2,8 @@
 
 use super::json::require_kind;
 use super::{Registry, typed};
-use crate::json::Quoted;
 use crate::json::raw::Raw;
+use crate::jsonb::Quoted;
 use crate::{Environment, Error, Jsonb, Result, Type, Value, fail};
 
 /// A part of a `json` or of a `jsonb`.

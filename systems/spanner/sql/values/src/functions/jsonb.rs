@@ -6,7 +6,7 @@ use super::json::{TEXT_MEMBER, member_rows, require_kind, text_members, typed_me
 use super::{Body, Registry, Series, typed};
 use crate::json::convert::to_jsonb;
 use crate::json::edit::Edit;
-use crate::json::element_at;
+use crate::jsonb::element_at;
 use crate::{AggregateKind, Columns, Jsonb, Result, Type, Value, fail};
 
 static MEMBER: Columns = Columns::new(&[("key", Type::Text), ("value", Type::Jsonb)]);

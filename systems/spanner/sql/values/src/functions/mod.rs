@@ -36,7 +36,8 @@ pub use missing::is_in_postgres;
 pub use patterns::like_prefix;
 
 use crate::cast::single;
-use crate::{AggregateKind, Columns, Environment, MAX_VALUE_BYTES, Result, Type, Value, fail};
+use crate::size::check_size;
+use crate::{AggregateKind, Columns, Environment, Result, Type, Value};
 
 /// One overload of a function or an operator.
 #[derive(Debug)]
@@ -230,12 +231,4 @@ impl Registry {
 fn typed(arguments: &[Value]) -> Vec<(&Value, Type)> {
     let [Value::Record(record)] = arguments else { return Vec::new() };
     record.columns().map(|(_, value, ty)| (value, ty)).collect()
-}
-
-/// Refuses a value of this many bytes if it is too large.
-pub(crate) fn check_size(bytes: usize) -> Result<()> {
-    if bytes > MAX_VALUE_BYTES {
-        fail!(LIMIT_EXCEEDED, "a value would exceed the limit of {MAX_VALUE_BYTES} bytes");
-    }
-    Ok(())
 }

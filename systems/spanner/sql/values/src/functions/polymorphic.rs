@@ -58,7 +58,7 @@ fn check_domain(arguments: &[Value], environment: &Environment) -> Result<Value>
 
 fn enumeration<'a>(arguments: &[Value], environment: &'a Environment) -> Result<&'a Enumeration> {
     let ty: Type = typed(arguments)[0].1;
-    Enumeration::find(ty.oid(), environment)
+    environment.enumeration(ty.oid())
 }
 
 fn no_labels() -> crate::Error {

@@ -5,7 +5,8 @@ use base64::engine::general_purpose::{GeneralPurpose, PAD as PADDED};
 use md5::{Digest, Md5};
 
 use super::{Registry, check_size};
-use crate::text::{hex, parse_escaped, parse_hex};
+use crate::hex::{hex, parse_hex};
+use crate::text::parse_escaped;
 use crate::{Error, Result, Type, Value, error, fail, quote_literal, quote_name};
 
 const TEXT: &str = "text: text";

@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use super::reader::is_number;
-use super::{Jsonb, Quoted};
-use crate::functions::check_size;
+use crate::jsonb::reader::is_number;
+use crate::jsonb::{Jsonb, Quoted};
+use crate::size::check_size;
 use crate::{Environment, Result, Type, Value, calendar, fail};
 
 /// Returns the result of `to_json`, or `null`.

@@ -1,6 +1,6 @@
 //! Searches in a `jsonb`, and changed copies of one.
 
-use super::{Jsonb, Member, element_at, parse_subscript};
+use crate::jsonb::{Jsonb, Member, element_at, parse_subscript};
 use crate::{Result, Value, error, fail};
 
 /// Containment compares each element of an array with each of another. This many comparisons take

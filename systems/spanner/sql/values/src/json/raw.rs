@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use super::reader::Reader;
-use super::{MAX_JSON_DEPTH, Quoted, element_at, parse_subscript};
-use crate::functions::check_size;
+use crate::jsonb::reader::Reader;
+use crate::jsonb::{MAX_JSON_DEPTH, Quoted, element_at, parse_subscript};
+use crate::size::check_size;
 use crate::{Result, Value};
 
 /// The text of one valid value, without white space around it.

@@ -3,8 +3,8 @@
 use std::cell::Cell;
 
 use super::{Head, JsonPath, LAST_LEVEL, Method, Predicate, Step, Term, regex_flags};
-use crate::functions::check_size;
 use crate::regex::Pattern;
+use crate::size::check_size;
 use crate::{Comparison, Environment, Error, Jsonb, Numeric, Result, Type, error};
 
 /// A search may visit this many items, which takes a few seconds.

@@ -7,7 +7,7 @@ mod parser;
 use std::fmt::{self, Display};
 
 pub(crate) use self::evaluation::{Outcome, Search};
-use crate::json::Quoted;
+use crate::jsonb::Quoted;
 use crate::regex::Flags;
 use crate::{Comparison, Jsonb};
 

@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use super::tree::{Anchor, Count, Part, Shape, Tree, UNBOUNDED};
-use crate::functions::check_size;
+use crate::size::check_size;
 use crate::{Result, fail};
 
 /// All searches in one text may test this many places, which takes a few seconds.

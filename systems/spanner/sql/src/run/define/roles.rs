@@ -1,0 +1,374 @@
+//! Roles and their memberships.
+
+use spanner_syntax::ast::{Alteration, Name, ObjectKind, RoleFlag, RoleName, RoleOption};
+use spanner_values::{Error, Result, Type, code, error, fail};
+
+use crate::catalog::{
+    ALL_DATABASES, Class, DATABASE_OWNER, FIRST_OID, Kind, Object, Properties, Role, SUPERUSER,
+    Securable, privilege,
+};
+use crate::login::{MIGRATION_MARK, needs_roles};
+use crate::run::Context;
+use crate::sync::lock;
+
+pub const INVALID_GRANT: &str = "0LP01";
+
+impl Context {
+    pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
+        let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
+        self.check_role_administration(&new)?;
+        let is_own = name == self.settings.authenticated_user();
+        let existing = self.catalog().object_named(Class::Role, name).map(|it| it.oid);
+        let is_own_first = is_own && self.login_role(&self.catalog()) == SUPERUSER;
+        let oid = if is_own_first && let Some(oid @ FIRST_OID..) = existing {
+            // A script of roles replaces the one that `keep_own_login` has made.
+            self.edit_role(oid, |it| *it = Role { inherits: true, ..Role::default() });
+            oid
+        } else {
+            self.take_role_name(name)?;
+            self.mark_first_role();
+            if !is_own {
+                self.keep_own_login(None);
+            }
+            self.add_object(name, new.properties, new.kind)
+        };
+        if is_own_first {
+            *lock(&self.transaction.database.login.created_role) = Some(oid);
+        }
+        self.set_role_options(oid, options)
+    }
+
+    pub(super) fn alter_role(&mut self, role: &Object, alteration: &Alteration) -> Result<()> {
+        let is_own = role.oid == self.namespace().scope.role;
+        let is_personal = match alteration {
+            Alteration::SetRole(options) => {
+                options.iter().all(|it| matches!(it, RoleOption::Password(_)))
+            }
+            other => matches!(other, Alteration::Configure { .. }),
+        };
+        if !(is_own && is_personal) {
+            self.check_role_administration(role)?;
+        }
+        if role.oid < FIRST_OID && role.oid != SUPERUSER {
+            return Err(Error::unsupported("a change of a role of the system"));
+        }
+        match alteration {
+            Alteration::SetRole(options) => {
+                let names = self.namespace();
+                let needs_superuser =
+                    |it: &RoleOption| matches!(it, RoleOption::Flag(flag, _) if is_powerful(*flag));
+                if options.iter().any(needs_superuser) && !names.is_superuser(names.scope.role) {
+                    fail!(PRIVILEGE, "must be superuser to change this attribute of a role");
+                }
+                if is_personal
+                    && options.iter().any(|it| matches!(it, RoleOption::Password(Some(_))))
+                {
+                    self.check_password_change(role)?;
+                }
+                self.set_role_options(role.oid, options)
+            }
+            Alteration::Rename(name) => {
+                self.check_other_role(role)?;
+                self.take_role_name(name)?;
+                self.retire_role_name(&role.name);
+                self.edit_header(role.oid, |old, _| old.clone_from(name));
+                Ok(())
+            }
+            Alteration::Configure { database, name, value } => {
+                let find = |name: &String| {
+                    let name = Name { name: name.clone(), ..Name::default() };
+                    self.find_object(ObjectKind::Database, &name).map(|it| it.oid)
+                };
+                let database = database.as_ref().map_or(Ok(ALL_DATABASES), find)?;
+                self.configure(role.oid, database, name.as_deref(), value.as_deref())
+            }
+            _ => fail!(SYNTAX, "a role has no owner"),
+        }
+    }
+
+    /// Prepares for the drop of a role: it must own nothing, and its members leave it.
+    pub(super) fn release_role(&mut self, role: &Object) -> Result<()> {
+        self.check_role_administration(role)?;
+        self.check_other_role(role)?;
+        let catalog = self.catalog();
+        let relations =
+            catalog.relations.values().map(|it| (it.noun(), it.identity().0, it.properties()));
+        let objects = catalog.objects.values().map(|it| (it.noun(), &*it.name, &it.properties));
+        if let Some((noun, name, _)) = relations.chain(objects).find(|it| it.2.mentions(role.oid)) {
+            let error = error!(
+                DEPENDENT_OBJECTS,
+                "role \"{}\" cannot be dropped because some objects depend on it", role.name
+            );
+            return Err(
+                error.with_detail(format!("It owns {noun} {name}, or has privileges on it."))
+            );
+        }
+        for member in catalog.objects.values() {
+            if member.role().is_some_and(|it| it.member_of.contains(&role.oid)) {
+                self.edit_role(member.oid, |it| it.member_of.retain(|other| *other != role.oid));
+            }
+        }
+        self.retire_role_name(&role.name);
+        Ok(())
+    }
+
+    pub(super) fn grant_roles(
+        &mut self,
+        roles: &[String],
+        members: &[RoleName],
+        is_granted: bool,
+    ) -> Result<()> {
+        for name in roles {
+            let role = self.find_role(&RoleName::Named(name.clone()))?;
+            for member in members {
+                self.set_membership(role, self.find_role(member)?, is_granted)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the OID of a role. A user without a role may name itself, and then means `postgres`.
+    pub(super) fn find_role(&self, name: &RoleName) -> Result<u32> {
+        let catalog = self.catalog();
+        let (name, stored) = match name {
+            RoleName::Named(name) => (name.as_str(), catalog.object_named(Class::Role, name)),
+            RoleName::CurrentUser => (self.settings.user(), None),
+            RoleName::SessionUser => (self.settings.session_user(), None),
+        };
+        let found = stored.or_else(|| catalog.object(self.session_role(&catalog, name)?));
+        found
+            .map(|it| it.oid)
+            .ok_or_else(|| error!(UNDEFINED_OBJECT, "role \"{name}\" does not exist"))
+    }
+
+    /// Returns a role of which the current one is a member.
+    pub(super) fn role_to_become(&self, name: &RoleName) -> Result<u32> {
+        let role = self.find_role(name)?;
+        let names = self.namespace();
+        if !names.is_member(names.scope.role, role) {
+            fail!(PRIVILEGE, "must be member of role \"{}\"", names.catalog.object_name(role));
+        }
+        Ok(role)
+    }
+
+    /// Returns the role of OWNER TO, unless it owns the object already.
+    pub(super) fn new_owner(&self, object: &Properties, name: &RoleName) -> Result<Option<u32>> {
+        if self.find_role(name)? == object.owner {
+            return Ok(None);
+        }
+        let owner = self.role_to_become(name)?;
+        let names = self.namespace();
+        if let Some(schema) = names.catalog.object(object.schema)
+            && !names.is_superuser(names.scope.role)
+            && !names.allows(owner, &schema.properties, Securable::Schema, privilege::CREATE)
+        {
+            fail!(PRIVILEGE, "permission denied for schema {}", schema.name);
+        }
+        Ok(Some(owner))
+    }
+
+    /// Fails unless the current role may change another.
+    pub(super) fn check_role_administration(&self, other: &Object) -> Result<()> {
+        let names = self.namespace();
+        let own = names.scope.role;
+        let is_protected = other.role().is_some_and(|it| it.is_superuser || it.replicates);
+        if !names.is_superuser(own) && (is_protected || !names.role_has(own, |it| it.creates_roles))
+        {
+            fail!(
+                PRIVILEGE,
+                "permission denied to create, change or grant role \"{}\"",
+                other.name
+            );
+        }
+        Ok(())
+    }
+
+    /// Notes that no release has made the cluster's roles, if it is about to get its first one.
+    fn mark_first_role(&mut self) {
+        let catalog = self.catalog();
+        if !needs_roles(&catalog)
+            && catalog.object_named(Class::FormerRole, MIGRATION_MARK).is_none()
+        {
+            self.retire_role_name(MIGRATION_MARK);
+        }
+    }
+
+    /// Gives the session's user a role with its present rights, before logins begin to need one.
+    fn keep_own_login(&mut self, verifier: Option<String>) {
+        let catalog = self.catalog();
+        let user = self.settings.authenticated_user().to_owned();
+        if needs_roles(&catalog) || self.is_free_object(Class::Role, &user, false).is_err() {
+            return;
+        }
+        let verifier = if self.transaction.database.login.is_listed { None } else { verifier };
+        let password = if verifier.is_some() { "the same password" } else { "no password" };
+        let role =
+            Role { is_superuser: true, inherits: true, logs_in: true, verifier, ..Role::default() };
+        let new = Object::new(0, &user, Kind::Role(role));
+        self.add_object(&user, new.properties, new.kind);
+        let message = format!(
+            "every user now needs a role, so \"{user}\" has got one with SUPERUSER and {password}"
+        );
+        self.notify("WARNING", code::WARNING, message);
+    }
+
+    /// Prepares for a role that takes a name, which must be free.
+    fn take_role_name(&mut self, name: &str) -> Result<()> {
+        self.is_free_object(Class::Role, name, false)?;
+        if let Some(former) = self.catalog().object_named(Class::FormerRole, name) {
+            self.edit().remove(former.oid);
+        }
+        Ok(())
+    }
+
+    /// Keeps users from logging in with a name that its role gives up.
+    fn retire_role_name(&mut self, name: &str) {
+        self.add_object(name, Properties::new(0, SUPERUSER), Kind::FormerRole);
+    }
+
+    fn check_other_role(&self, role: &Object) -> Result<()> {
+        if [self.namespace().scope.role, self.transaction.database.login.role].contains(&role.oid) {
+            fail!(OBJECT_IN_USE, "current user cannot be dropped or renamed");
+        } else if role.oid < FIRST_OID {
+            fail!(DEPENDENT_OBJECTS, "role {} is required by the database system", role.name);
+        }
+        Ok(())
+    }
+
+    fn set_role_options(&mut self, oid: u32, options: &[RoleOption]) -> Result<()> {
+        for option in options {
+            match option {
+                RoleOption::Flag(flag, is_set) => self.set_flag(oid, *flag, *is_set)?,
+                RoleOption::Password(password) => {
+                    let password = password.as_deref().filter(|it| !it.is_empty());
+                    let verifier = password.map(|it| self.verifier_of(it)).transpose()?;
+                    if verifier.is_some() {
+                        self.mark_first_role();
+                        self.keep_own_login(verifier.clone());
+                    }
+                    self.edit_role(oid, |it| it.verifier = verifier);
+                    self.warn_if_listed(oid, "PASSWORD");
+                }
+                RoleOption::ValidUntil(text) => {
+                    let end = Type::TimestampTz.parse(text, &self.environment)?.int();
+                    self.edit_role(oid, |it| it.valid_until = Some(end));
+                    if oid == SUPERUSER {
+                        self.warn_if_listed(oid, "VALID UNTIL");
+                    }
+                }
+                RoleOption::InRoles(roles) => {
+                    for role in roles {
+                        self.set_membership(
+                            self.find_role(&RoleName::Named(role.clone()))?,
+                            oid,
+                            true,
+                        )?;
+                    }
+                }
+                RoleOption::Members(members) => {
+                    for member in members {
+                        self.set_membership(oid, self.find_role(member)?, true)?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps a user of the users file from giving itself a password that outlasts its entry.
+    fn check_password_change(&self, role: &Object) -> Result<()> {
+        let is_own = role.name == self.settings.authenticated_user();
+        if is_own && role.oid != SUPERUSER && self.transaction.database.login.is_listed {
+            return Err(Error::unsupported("changing a password of the users file through SQL")
+                .with_hint("Change it on every node with the command `synod-spanner user`."));
+        }
+        Ok(())
+    }
+
+    /// Warns that the users file overrides an option. An error would stop the import of a dump.
+    fn warn_if_listed(&mut self, oid: u32, option: &str) {
+        let catalog = self.catalog();
+        let name = catalog.object_name(oid);
+        if self.transaction.database.map.lists_user(name) {
+            let message = format!(
+                "\"{name}\" still logs in with its password in the users file. {option} takes \
+                 effect once the user is removed from that file"
+            );
+            self.notify("WARNING", code::WARNING, message);
+        }
+    }
+
+    fn set_flag(&mut self, oid: u32, flag: RoleFlag, is_set: bool) -> Result<()> {
+        let names = self.namespace();
+        if is_powerful(flag) && is_set && !names.is_superuser(names.scope.role) {
+            fail!(PRIVILEGE, "must be superuser to give a role this attribute");
+        } else if oid == SUPERUSER
+            && !is_set
+            && matches!(flag, RoleFlag::Superuser | RoleFlag::Login)
+        {
+            return Err(Error::unsupported("taking this attribute from the role postgres"));
+        }
+        self.edit_role(oid, |role| {
+            *match flag {
+                RoleFlag::Superuser => &mut role.is_superuser,
+                RoleFlag::Inherit => &mut role.inherits,
+                RoleFlag::CreateRole => &mut role.creates_roles,
+                RoleFlag::CreateDb => &mut role.creates_databases,
+                RoleFlag::Login => &mut role.logs_in,
+                RoleFlag::Replication => &mut role.replicates,
+                RoleFlag::BypassRls => &mut role.bypasses_policies,
+            } = is_set
+        });
+        if is_set && matches!(flag, RoleFlag::Superuser) {
+            lock(&self.transaction.database.login.created_role).take_if(|it| *it == oid);
+        }
+        Ok(())
+    }
+
+    fn set_membership(&mut self, role: u32, member: u32, is_granted: bool) -> Result<()> {
+        let names = self.namespace();
+        let object = names.catalog.object(role).expect("The statement has found it.");
+        self.check_role_administration(object)?;
+        let title = format!("role \"{}\"", names.catalog.object_name(member));
+        let is_member = names.role_has(member, |it| it.member_of.contains(&role));
+        if [role, member].contains(&DATABASE_OWNER) {
+            return Err(Error::unsupported("a membership of pg_database_owner"));
+        } else if is_granted && names.memberships(role, false).contains(&member) {
+            return Err(Error::new(
+                INVALID_GRANT,
+                format!("role \"{}\" is a member of {title}", object.name),
+            ));
+        } else if is_granted && is_member {
+            let message = format!("{title} is already a member of role \"{}\"", object.name);
+            self.notify("NOTICE", code::SUCCESS, message);
+        } else if is_granted {
+            self.edit_role(member, |it| it.member_of.push(role));
+        } else if is_member {
+            self.edit_role(member, |it| it.member_of.retain(|other| *other != role));
+        } else {
+            let message = format!("{title} is not a member of role \"{}\"", object.name);
+            self.notify("WARNING", code::WARNING, message);
+        }
+        Ok(())
+    }
+
+    fn verifier_of(&self, password: &str) -> Result<String> {
+        self.transaction.database.map.password_verifier(password).ok_or_else(|| {
+            Error::unsupported("a password in MD5, or one that is not in ASCII")
+                .with_hint("Let the client compute the verifier, as psql's \\password does.")
+        })
+    }
+
+    fn edit_role(&mut self, oid: u32, change: impl FnOnce(&mut Role)) {
+        self.edit_object(oid, |object| {
+            if let Kind::Role(role) = &mut object.kind {
+                change(role);
+            }
+        });
+    }
+}
+
+/// Returns whether only a superuser may give or change an attribute.
+fn is_powerful(flag: RoleFlag) -> bool {
+    matches!(flag, RoleFlag::Superuser | RoleFlag::Replication | RoleFlag::BypassRls)
+}
