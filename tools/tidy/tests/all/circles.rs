@@ -10,15 +10,6 @@ use crate::project::{crates, files, report};
 /// The directories whose crates are checked.
 const CHECKED: &[&str] = &["platform/", "systems/spanner/"];
 
-/// Crates that still have a circle.
-#[rustfmt::skip]
-const KNOWN: &[&str] = &[
-    "spanner-sql",
-
-    "spanner-values",
-
-];
-
 const ROOT: &str = "lib";
 
 /// For each module, those that it uses, and one file that does so.
@@ -36,11 +27,7 @@ fn top_level_modules_form_no_circle() {
         let own =
             sources.iter().filter_map(|(file, text)| Some((file.strip_prefix(&prefix)?, &**text)));
         let circles = circles(&uses(&Vec::from_iter(own)));
-        if !KNOWN.contains(&&*checked.name) {
-            violations.extend(circles.iter().map(|circle| format!("{}: {circle}", checked.name)));
-        } else if circles.is_empty() {
-            violations.push(format!("{} has no circle: remove it from KNOWN", checked.name));
-        }
+        violations.extend(circles.iter().map(|circle| format!("{}: {circle}", checked.name)));
     }
     report(&violations);
 }
