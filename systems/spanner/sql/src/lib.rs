@@ -1,7 +1,18 @@
 //! PostgreSQL's dialect of SQL, on a transactional map of keys to values.
 //!
-//! A statement is parsed, bound, planned and run. The crate does no I/O and has no runtime: a
-//! [`Session`] waits only for its [`Map`] and its [`Client`].
+//! A statement passes through stages. Each uses only those above it in this table.
+//!
+//! | stage | modules | takes | returns |
+//! |---|---|---|---|
+//! | parser | `spanner-syntax`, `spanner-values` | a text | a syntax tree |
+//! | catalog | `catalog` | a name | a definition |
+//! | binder | `bind`, `logical` | a syntax tree, a catalog | a logical plan |
+//! | planner | `plan`, `rewrite` | a logical plan, `statistics` | a physical plan |
+//! | executor | `run`, `system` | a physical plan, a transaction of `store` | rows |
+//! | session | `session`, `account` | the messages of a client | its responses |
+//!
+//! The crate does no I/O and has no runtime: a [`Session`] waits only for its [`Map`] and its
+//! [`Client`].
 //!
 //! Invariants: this crate knows the core only through `spanner-keys`. Apart from the differences
 //! in `docs/systems/spanner/`, a statement means what it means in PostgreSQL, or is refused.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use spanner_keys::{Lock, Timestamp};
 use spanner_values::{Error, Result, Value, code, error, fail};
 
-use super::Context;
+use super::SessionState;
 use crate::store::{Isolation, LockSpace, Transaction};
 
 const MAX_LOCKS: usize = 10_000;
@@ -105,7 +105,7 @@ impl Advisory {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Confirms some advisory locks. The loss of one ends its transaction, or else the session.
     pub async fn confirm_advisory_locks(&mut self, most: usize) -> Result<()> {
         let advisory = &mut self.advisory;

@@ -3,11 +3,11 @@
 use spanner_syntax::ast::Name;
 use spanner_values::{Result, code};
 
-use super::Context;
+use super::SessionState;
 use crate::catalog::layout;
 use crate::statistics::sample_table;
 
-impl Context {
+impl SessionState {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
     /// ANALYZE has work to do. Without names, it covers all tables.
     pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use spanner_syntax::ast::{Alteration, Definition, ObjectKind};
 use spanner_values::{Result, Row, Type, UNIX_EPOCH, Value, code, error, fail};
 
-use super::Context;
+use super::{Context, SessionState};
 use crate::activity::{Found, Interruption, Survey};
 use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER, SystemTable};
 use crate::database::Activity;
@@ -84,6 +84,25 @@ impl Context {
         table.surveyed_rows(&survey, &self.namespace(), &self.environment, time)
     }
 
+    /// Returns the sessions and locks of all nodes, and the time of that survey.
+    async fn survey(&mut self) -> Result<(Arc<Survey>, i64)> {
+        let database = self.database.clone();
+        if self.transaction.is_replay {
+            return Ok(Default::default());
+        } else if let Some((survey, time)) = &self.survey
+            && (0..SURVEY_LIFE).contains(&(self.clock() - time))
+        {
+            return Ok((survey.clone(), *time));
+        }
+        let survey = self.transaction.race(Box::pin(database.survey())).await?;
+        self.frame.budget.check(survey.size())?;
+        self.warn_of_gaps(&survey);
+        let now = self.clock();
+        Ok(self.survey.insert((survey.into(), now)).clone())
+    }
+}
+
+impl SessionState {
     /// Waits for the sessions of a database that a definition drops or renames, or with FORCE ends
     /// them. It comes before the lock of the catalog, which one of them may have.
     pub async fn vacate_database(&mut self, definition: &Definition) -> Result<()> {
@@ -140,23 +159,6 @@ impl Context {
             }
             self.transaction.pause(POLL_PERIOD).await?;
         }
-    }
-
-    /// Returns the sessions and locks of all nodes, and the time of that survey.
-    async fn survey(&mut self) -> Result<(Arc<Survey>, i64)> {
-        let database = self.database.clone();
-        if self.transaction.is_replay {
-            return Ok(Default::default());
-        } else if let Some((survey, time)) = &self.survey
-            && (0..SURVEY_LIFE).contains(&(self.clock() - time))
-        {
-            return Ok((survey.clone(), *time));
-        }
-        let survey = self.transaction.race(Box::pin(database.survey())).await?;
-        self.frame.budget.check(survey.size())?;
-        self.warn_of_gaps(&survey);
-        let now = self.clock();
-        Ok(self.survey.insert((survey.into(), now)).clone())
     }
 
     /// Ends a session. With a timeout in milliseconds, it waits for that end.

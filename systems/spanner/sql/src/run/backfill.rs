@@ -14,7 +14,7 @@ use spanner_keys::{Lock, Refusal};
 use spanner_values::stored::{decode_row, encode_row};
 use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
 
-use super::{Context, TablePages, duplicate_error};
+use super::{Context, SessionState, TablePages, duplicate_error};
 use crate::activity::Progress;
 use crate::catalog::{Table, index_prefix};
 use crate::database::IndexBuild;
@@ -49,7 +49,7 @@ pub(super) struct Staging<'a> {
     rows: Vec<Entry>,
 }
 
-impl Context {
+impl SessionState {
     /// Returns whether the entries of a new index may be written in batches.
     pub fn may_stage_index(&self, rules: &Rules, place: usize) -> bool {
         let (table, index) = (&rules.table, &rules.indexes[place]);
@@ -138,53 +138,6 @@ impl Context {
                 Some((key.into(), None))
             }
         })
-    }
-
-    /// Gives all rows their value of a new column in place, if the table needs and allows that.
-    /// Returns whether it has. `default` is `None` for a column that needs no rewrite: its rows may
-    /// still have the values of a definition that has failed.
-    pub async fn stage_column(
-        &mut self,
-        table: &Table,
-        position: usize,
-        default: Option<&Expr>,
-    ) -> Result<bool> {
-        let marker = Bytes::copy_from_slice(&table.oid.to_be_bytes());
-        let markers = [marker.clone()];
-        let column = &table.columns[position];
-        let mut value = Value::Null;
-        if let Some(expr) = default {
-            let is_uniform = expr.volatility() != Volatility::Volatile && expr.columns().is_empty();
-            let is_plain = column.domain.is_none() && !column.is_generated;
-            if !is_uniform || !is_plain || !self.is_large(table).await? {
-                return Ok(false);
-            }
-            value = self.evaluate(std::slice::from_ref(expr), &[]).await?.remove(0);
-            if value.is_null() && column.is_not_null {
-                return Ok(false);
-            }
-            self.stage_values(table, position, &value, &marker).await?;
-        } else if self.transaction.get_all(&markers, Access::Latest).await? != [None] {
-            self.stage_values(table, position, &value, &marker).await?;
-        }
-        let is_marked = self.transaction.lock_unseen(&marker).await?.is_some();
-        if default.is_none() && !is_marked {
-            return Ok(false);
-        }
-        // The batches have skipped locked rows, and others have written since.
-        let mut cursor = [rows_of(table)];
-        while !cursor[0].is_done() {
-            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive.into());
-            let page = page.await?.remove(0);
-            self.tick(page.len()).await?;
-            for (key, row) in page {
-                if let Some(row) = with_value(&row, position, &value)? {
-                    self.transaction.buffer.write(key, Some(row), false)?;
-                    self.relieve_buffer().await?;
-                }
-            }
-        }
-        self.transaction.buffer.write(marker, None, false).map(|()| true)
     }
 
     async fn write_batches(
@@ -328,6 +281,55 @@ impl Context {
         // The fences have shown the helper every change of the table.
         self.transaction.check_catalog_lock(&batch.snapshot.catalog)?;
         Ok((batch, found))
+    }
+}
+
+impl Context {
+    /// Gives all rows their value of a new column in place, if the table needs and allows that.
+    /// Returns whether it has. `default` is `None` for a column that needs no rewrite: its rows may
+    /// still have the values of a definition that has failed.
+    pub async fn stage_column(
+        &mut self,
+        table: &Table,
+        position: usize,
+        default: Option<&Expr>,
+    ) -> Result<bool> {
+        let marker = Bytes::copy_from_slice(&table.oid.to_be_bytes());
+        let markers = [marker.clone()];
+        let column = &table.columns[position];
+        let mut value = Value::Null;
+        if let Some(expr) = default {
+            let is_uniform = expr.volatility() != Volatility::Volatile && expr.columns().is_empty();
+            let is_plain = column.domain.is_none() && !column.is_generated;
+            if !is_uniform || !is_plain || !self.is_large(table).await? {
+                return Ok(false);
+            }
+            value = self.evaluate(std::slice::from_ref(expr), &[]).await?.remove(0);
+            if value.is_null() && column.is_not_null {
+                return Ok(false);
+            }
+            self.stage_values(table, position, &value, &marker).await?;
+        } else if self.transaction.get_all(&markers, Access::Latest).await? != [None] {
+            self.stage_values(table, position, &value, &marker).await?;
+        }
+        let is_marked = self.transaction.lock_unseen(&marker).await?.is_some();
+        if default.is_none() && !is_marked {
+            return Ok(false);
+        }
+        // The batches have skipped locked rows, and others have written since.
+        let mut cursor = [rows_of(table)];
+        while !cursor[0].is_done() {
+            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive.into());
+            let page = page.await?.remove(0);
+            self.tick(page.len()).await?;
+            for (key, row) in page {
+                if let Some(row) = with_value(&row, position, &value)? {
+                    self.transaction.buffer.write(key, Some(row), false)?;
+                    self.relieve_buffer().await?;
+                }
+            }
+        }
+        self.transaction.buffer.write(marker, None, false).map(|()| true)
     }
 }
 

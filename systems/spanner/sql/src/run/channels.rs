@@ -7,7 +7,7 @@ use spanner_keys::{SessionNumber, Timestamp};
 use spanner_syntax::ast::ChannelCommand;
 use spanner_values::{Result, fail};
 
-use super::Context;
+use super::SessionState;
 use crate::Database;
 use crate::store::{Notification, refusal_error, within};
 
@@ -43,7 +43,7 @@ impl Drop for Channels {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Runs a command, and returns its tag. It takes effect with the commit.
     pub async fn run_channel_command(&mut self, command: &ChannelCommand) -> Result<&'static str> {
         match command {
@@ -86,7 +86,7 @@ impl Context {
 
     /// Begins to listen on the new channels before the commit, so that it misses none of its own.
     pub async fn begin_listening(&mut self) -> Result<()> {
-        let Context { database, transaction, channels, .. } = self;
+        let SessionState { database, transaction, channels, .. } = self;
         let Some(wanted) = transaction.pending.changed_channels(&channels.names) else {
             return Ok(());
         };

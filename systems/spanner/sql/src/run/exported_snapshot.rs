@@ -2,11 +2,11 @@
 
 use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value};
 
-use super::Context;
+use super::SessionState;
 use crate::bind::neutral_environment;
 use crate::store::Mode;
 
-impl Context {
+impl SessionState {
     /// Returns the name of the transaction's snapshot, which the transaction keeps until its end.
     pub(super) fn export_snapshot(&self) -> Result<Value> {
         let (Mode::At(time), false) = (self.transaction.mode, self.is_single) else {

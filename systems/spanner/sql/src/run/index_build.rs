@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use spanner_values::stored::decode_row;
 use spanner_values::{Result, Value};
 
-use super::Context;
+use super::SessionState;
 use super::backfill::MOST_BUFFERED_BYTES;
 use crate::INDEX_PREFIX_BYTES;
 use crate::logical::Rules;
@@ -39,7 +39,7 @@ impl Place {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Fills an empty index, and returns whether it has. It frees the rows first, so that the
     /// entries reuse their memory. It leaves an index with duplicates or with deferred checks to
     /// the caller, which goes row by row.

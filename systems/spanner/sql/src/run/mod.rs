@@ -1,4 +1,12 @@
-//! Runs plans. Operators pull batches of rows, and ask for no more than their reader wants.
+//! The executor: it runs plans, definitions (`define`) and the routines of users (`routine`).
+//!
+//! - An [`Operator`] runs one node of a plan. It pulls batches of rows, and asks for no more than
+//!   its reader wants.
+//! - A [`SessionState`] has a session's transaction, settings and names.
+//! - A [`Frame`] has the state of one running statement.
+//! - A [`Context`] has both. Only code that evaluates expressions or runs plans needs it.
+//!
+//! An expression can call a routine, which runs plans and definitions. So the three are one stage.
 
 mod actions;
 mod advisory;
@@ -43,6 +51,7 @@ mod sequence;
 mod sets;
 mod sort;
 mod spill;
+mod state;
 mod subquery;
 mod summary;
 mod suspension;
@@ -56,6 +65,7 @@ mod write;
 mod writer;
 
 use std::collections::HashMap;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,20 +81,16 @@ pub use room::check_room;
 pub use rows::{RowChange, duplicate_error};
 pub use sequence::Sequences;
 pub use sequence::suspended_state;
-use spanner_values::{
-    Effect, Environment, Evaluator, Expr, Function, Report, Result, Row, Stop, UNIX_EPOCH, Value,
-    fail,
-};
+use spanner_values::{Effect, Evaluator, Expr, Function, Result, Row, Stop, Value};
 pub use spill::Spool;
+pub use state::SessionState;
 pub use table_pages::TablePages;
 
-use self::define::OldNodes;
 use self::routine::{Routines, StatementTriggers};
 pub use self::suspension::Suspensions;
-use crate::activity::Survey;
-use crate::catalog::{Catalog, Namespace};
+use crate::catalog::Catalog;
 use crate::plan::Subquery;
-use crate::settings::{Settings, is_identity};
+use crate::settings::Settings;
 use crate::store::{Budget, Command, Store, Transaction, is_true_of};
 use crate::system::SessionRows;
 use crate::{Database, Task};
@@ -95,47 +101,33 @@ const MAX_TURN: u64 = 5_000;
 /// The evaluations between two readings of the clock, which costs as much as a simple one.
 const CLOCK_PERIOD: u64 = 16;
 
-/// The names and values of the settings that BEGIN can give.
-type Modes = [(&'static str, String); 3];
-
-/// The state of a session that statements use.
+/// The state in which plans run. It is a [`SessionState`] too.
 pub struct Context {
-    pub database: Database,
-    pub transaction: Transaction,
-    pub settings: Settings,
-    /// The settings that stay after a commit: those without SET LOCAL.
-    pub lasting: Settings,
-    pub environment: Environment,
-    /// The namespace of `environment`, in which the last statement was planned.
-    pub names: Arc<Namespace>,
-    pub statement_start: i64,
-    pub is_read_only: bool,
-    /// Whether the transaction would be read-only even if it did not read the past.
-    pub chose_read_only: bool,
+    pub state: SessionState,
     /// The modes of a block that has failed.
-    pub failed_modes: Option<Modes>,
-    /// Whether the statement is a whole transaction.
-    pub is_single: bool,
+    pub failed_modes: Option<state::Modes>,
     /// Whether the statement can begin again with its locks, because the client has seen nothing.
     pub may_restart: bool,
     /// Whether the statement has failed only in order to do so.
     pub must_restart: bool,
-    /// The nodes that the running definition must respect.
-    pub old_nodes: OldNodes,
     pub deferred: Deferred,
-    pub advisory: Advisory,
-    pub channels: channels::Channels,
-    pub sequences: Sequences,
     pub routines: Routines,
-    pub notices: Vec<(&'static str, Report)>,
-    /// The sessions of the cluster as the statement has last seen them, and the time of that.
-    pub survey: Option<(Arc<Survey>, i64)>,
     pub frame: Frame,
-    /// The rows since the last pause.
-    pub work: usize,
-    /// The time at which that pause has ended.
-    resumed: i64,
     evaluations: u64,
+}
+
+impl Deref for Context {
+    type Target = SessionState;
+
+    fn deref(&self) -> &SessionState {
+        &self.state
+    }
+}
+
+impl DerefMut for Context {
+    fn deref_mut(&mut self) -> &mut SessionState {
+        &mut self.state
+    }
 }
 
 /// The state of one running statement.
@@ -206,42 +198,16 @@ impl Frame {
 
 impl Context {
     pub fn new(database: &Database, transaction: Transaction, settings: &Settings) -> Context {
-        let names =
-            Namespace::of_stored_texts(&transaction.snapshot.catalog, database.login.database);
-        let mut context = Context {
-            environment: Environment {
-                zone: settings.zone().clone(),
-                transaction_start: 0,
-                names: names.clone(),
-                styles: settings.styles(),
-            },
-            names,
-            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
-            channels: channels::Channels::new(database, transaction.signal.session),
-            database: database.clone(),
-            survey: None,
-            transaction,
-            settings: settings.clone(),
-            lasting: settings.clone(),
-            statement_start: 0,
-            is_read_only: false,
-            chose_read_only: false,
+        Context {
+            state: SessionState::new(database, transaction, settings),
             failed_modes: None,
-            is_single: false,
             may_restart: false,
             must_restart: false,
-            old_nodes: OldNodes::None,
             deferred: Deferred::default(),
-            advisory: Advisory::default(),
-            sequences: Sequences::default(),
             routines: Routines::default(),
-            notices: Vec::new(),
-            work: 0,
-            resumed: 0,
+            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
             evaluations: 0,
-        };
-        context.update_names();
-        context
+        }
     }
 
     /// Evaluates expressions over a row, and performs their effects.
@@ -280,115 +246,11 @@ impl Context {
         Ok(true)
     }
 
-    /// Counts rows. After about a millisecond of them, it lets other sessions run.
-    pub async fn tick(&mut self, rows: usize) -> Result<()> {
-        self.work += rows;
-        if self.work >= 2 * self.transaction.page_rows() {
-            self.end_turn().await?;
-        }
-        Ok(())
-    }
-
-    /// Returns the node's time, in microseconds since 2000.
-    pub fn clock(&self) -> i64 {
-        self.transaction.database.map.now().0 as i64 + UNIX_EPOCH
-    }
-
-    pub fn notify(&mut self, severity: &'static str, code: &'static str, message: String) {
-        self.notices.push((severity, Report { code, message, ..Report::default() }));
-    }
-
-    pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
-        if is_identity(name) && self.routines.definer.is_some() {
-            fail!(PRIVILEGE, "cannot set parameter \"{name}\" within security-definer function");
-        }
-        if is_identity(name)
-            && let Some(role) = value
-            && (name, role) != ("role", "none")
-        {
-            self.check_identity(name, role)?;
-        }
-        self.check_setting_right(self.names.scope.role, name, value)?;
-        self.settings.set(name, value)?;
-        self.obey_settings();
-        if !is_local {
-            self.lasting.set(name, value)?;
-            self.lasting.set_superuser(self.is_superuser(self.lasting.user()));
-        }
-        Ok(())
-    }
-
-    /// Changes a setting while a statement runs, which those of its transaction do not allow.
-    pub fn set_in_statement(
-        &mut self,
-        name: &str,
-        value: Option<&str>,
-        is_local: bool,
-    ) -> Result<()> {
-        if name.starts_with("spanner.")
-            || ["transaction_read_only", "transaction_isolation"].contains(&name)
-        {
-            fail!(UNSUPPORTED, "a function cannot change \"{name}\": use SET");
-        }
-        self.set(name, value, is_local)
-    }
-
-    /// Returns the settings that are the modes of the transaction.
-    pub fn modes(&self) -> Modes {
-        let names = ["transaction_isolation", "transaction_read_only", "transaction_deferrable"];
-        names.map(|name| match name {
-            "transaction_read_only" if !self.chose_read_only => (name, "off".into()),
-            _ => (name, self.show(name).unwrap_or_default()),
-        })
-    }
-
-    fn is_superuser(&self, user: &str) -> bool {
-        self.session_role(&self.names.catalog, user).is_some_and(|it| self.names.is_superuser(it))
-    }
-
-    /// Brings the environment up to date after a change of the settings.
-    pub fn obey_settings(&mut self) {
-        self.environment.zone = self.settings.zone().clone();
-        self.environment.styles = self.settings.styles();
-        // A routine can change this limit within a statement.
-        self.transaction.lock_timeout = self.settings.lock_timeout();
-        self.update_names();
-        self.settings.set_superuser(self.is_superuser(self.settings.user()));
-    }
-
-    /// Returns the current settings, and those that stay after a commit.
-    pub fn save_settings(&self) -> [Settings; 2] {
-        [self.settings.clone(), self.lasting.clone()]
-    }
-
-    pub fn restore_settings(&mut self, [settings, lasting]: &[Settings; 2]) {
-        self.settings = settings.clone();
-        self.lasting = lasting.clone();
-        self.obey_settings();
-    }
-
-    pub fn show(&self, name: &str) -> Result<String> {
-        if name.eq_ignore_ascii_case("transaction_read_only") {
-            return Ok(if self.is_read_only { "on" } else { "off" }.into());
-        } else if name.eq_ignore_ascii_case("transaction_isolation") {
-            return Ok(self.transaction.isolation.name().into());
-        }
-        self.settings.get(name)
-    }
-
     /// Counts an evaluation, and returns whether the statement has run too long without a pause.
     fn is_turn_over(&mut self) -> bool {
         self.evaluations += 1;
         self.evaluations.is_multiple_of(CLOCK_PERIOD)
             && self.clock().abs_diff(self.resumed.max(self.statement_start)) > MAX_TURN
-    }
-
-    /// Lets other sessions run. Fails if the statement is cancelled or has timed out.
-    async fn end_turn(&mut self) -> Result<()> {
-        self.work = 0;
-        self.transaction.pause(Duration::ZERO).await?;
-        self.resumed = self.clock();
-        Ok(())
     }
 
     /// Returns whether a term is true, if it compares two values that need no copy.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use spanner_values::{Error, Result, fail};
 
-use super::Context;
+use super::SessionState;
 use crate::catalog::{
     Catalog, Class, Namespace, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
 };
@@ -14,7 +14,7 @@ use crate::sync::lock;
 /// The role of a session whose role is gone. It has only the rights of everyone.
 const NO_ROLE: u32 = u32::MAX;
 
-impl Context {
+impl SessionState {
     /// Returns the session's namespace in the catalog of its transaction.
     pub fn namespace(&self) -> Arc<Namespace> {
         self.namespace_in(&self.transaction.snapshot.catalog)
@@ -23,7 +23,7 @@ impl Context {
     /// Returns the session's namespace in any catalog, such as that of its system tables.
     pub fn namespace_in(&self, catalog: &Arc<Catalog>) -> Arc<Namespace> {
         let login = &self.transaction.database.login;
-        let definer = self.routines.definer;
+        let definer = self.definer;
         let own = self.login_role(catalog);
         let role =
             definer.or_else(|| self.session_role(catalog, self.settings.user())).unwrap_or(NO_ROLE);
@@ -61,12 +61,12 @@ impl Context {
     /// Returns `current_user`.
     pub fn current_user(&self) -> &str {
         let catalog = &self.transaction.snapshot.catalog;
-        self.routines.definer.map_or(self.settings.user(), |it| catalog.object_name(it))
+        self.definer.map_or(self.settings.user(), |it| catalog.object_name(it))
     }
 
     /// Makes a role the current one. Returns the argument of [`Self::set_definer`] that ends that.
     pub(super) fn act_as(&mut self, role: u32) -> Option<u32> {
-        let caller = self.routines.definer;
+        let caller = self.definer;
         if role != self.names.scope.role {
             self.set_definer(Some(role));
         }
@@ -75,7 +75,7 @@ impl Context {
 
     /// Sets the role that overrides the one of the session.
     pub fn set_definer(&mut self, definer: Option<u32>) {
-        if std::mem::replace(&mut self.routines.definer, definer) != definer {
+        if std::mem::replace(&mut self.definer, definer) != definer {
             self.update_names();
         }
     }

@@ -172,7 +172,8 @@ impl Context {
             }
             _ => true,
         };
-        self.tick(parent.partitions.len() * ranges.len() / self.transaction.page_rows()).await?;
+        let work = parent.partitions.len() * ranges.len() / self.transaction.page_rows();
+        self.tick(work).await?;
         Ok(parent.partitions.iter().copied().filter(may_hold).collect())
     }
 

@@ -12,7 +12,7 @@ use spanner_values::{
     Deparser, Environment, Error, Evaluator, Expr, Result, Row, Stop, Styles, Value, error, fail,
 };
 
-use super::Context;
+use super::{Context, SessionState};
 use crate::catalog::index_prefix;
 use crate::logical::{IndexRule, Rules};
 use crate::store::{Access, Cursor, Found, Mode, key_lock, prefix_span, removal_lock};
@@ -321,7 +321,9 @@ impl Context {
         }
         Ok(entries)
     }
+}
 
+impl SessionState {
     /// Returns the indexed values of a row as a key, and whether no other row may have them.
     pub(super) fn index_key(
         &self,

@@ -399,7 +399,7 @@ impl Context {
         limit: usize,
     ) -> Result<Vec<Vec<Entry>>> {
         if scan.lock.is_none_or(|it| !it.is_current) {
-            self.transaction.buffer.set_view(self.frame.view);
+            self.state.transaction.buffer.set_view(self.frame.view);
         }
         let pages = self.read_pages(scan, path, cursors, limit).await;
         self.transaction.buffer.set_view(None);

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_values::{Result, Value, code, error, fail};
 
-use super::Context;
+use super::SessionState;
 use crate::catalog::{self, Relation, Sequence, index_prefix};
 use crate::store::{Access, Mark, Restart, Transaction, prefix_span, refusal_error};
 
@@ -69,7 +69,7 @@ impl Sequences {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Waits for the transactions that use a sequence, and keeps others from it.
     pub async fn lock_sequence(&mut self, oid: u32) -> Result<()> {
         // Those transactions need the gate until they end, so it comes second.

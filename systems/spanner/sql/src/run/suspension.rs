@@ -39,7 +39,7 @@ impl Context {
         if self.frame.suspension.is_some() {
             return Ok(());
         }
-        let buffer = &mut self.transaction.buffer;
+        let buffer = &mut self.state.transaction.buffer;
         let view = match self.frame.view {
             Some(view) => buffer.hold(view),
             None => {

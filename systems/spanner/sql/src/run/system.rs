@@ -5,18 +5,21 @@ use spanner_values::{Result, Row, Value, error, fail};
 use super::Context;
 use crate::catalog::{Class, Namespace, Relation, Scope, SystemTable, index_prefix, privilege};
 use crate::store::{Access, Cursor, prefix_span};
-use crate::system::{self, SessionState};
+use crate::system::{self, SessionView};
 
 impl Context {
     pub(super) async fn system_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
         if table.needs_survey() {
             return Box::pin(self.surveyed_rows(table)).await;
         }
-        let catalog =
-            self.frame.listed.get_or_insert_with(|| self.transaction.listed_catalog()).clone();
+        let catalog = self
+            .frame
+            .listed
+            .get_or_insert_with(|| self.state.transaction.listed_catalog())
+            .clone();
         let show = |name: &str| self.show(name).unwrap_or_default();
         let session =
-            SessionState { settings: &self.settings, show: &show, rows: &self.frame.session };
+            SessionView { settings: &self.settings, show: &show, rows: &self.frame.session };
         Ok(table.rows(&self.namespace_in(&catalog), &session))
     }
 

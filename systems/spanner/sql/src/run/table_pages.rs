@@ -3,7 +3,7 @@
 use spanner_keys::Lock;
 use spanner_values::Result;
 
-use super::Context;
+use super::SessionState;
 use crate::catalog::index_prefix;
 use crate::store::{Access, Command, Cursor, Entry, PAGE_ROWS, Transaction, prefix_span};
 
@@ -37,7 +37,7 @@ impl TablePages {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Returns the rows that a table has now, whatever is written while they are read.
     pub fn current_pages(&mut self, table: u32) -> Result<TablePages> {
         let view = Some(self.transaction.buffer.begin_command()?);

@@ -8,14 +8,14 @@ use std::time::Duration;
 use spanner_keys::Lock;
 use spanner_values::{Result, code};
 
-use super::Context;
+use super::SessionState;
 use crate::catalog::{self, transaction_counter_key};
 use crate::store::refusal_error;
 
 /// PostgreSQL reserves the numbers up to this one.
 const LAST_RESERVED_ID: i64 = 2;
 
-impl Context {
+impl SessionState {
     /// Returns the number of the transaction, which its first call assigns.
     pub(super) async fn transaction_id(&mut self) -> Result<i64> {
         loop {

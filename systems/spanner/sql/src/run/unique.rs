@@ -16,7 +16,7 @@ use spanner_keys::Lock;
 use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Result, Row, Value};
 
-use super::{Context, RowChange, duplicate_error};
+use super::{Context, RowChange, SessionState, duplicate_error};
 use crate::catalog::index_prefix;
 use crate::logical::Rules;
 use crate::store::{Access, Cursor, Entry, Mode, prefix_span};
@@ -43,7 +43,9 @@ impl Context {
         }
         Ok(())
     }
+}
 
+impl SessionState {
     /// Checks all deferrable constraints of a table against some of its rows, without delay.
     pub async fn check_unique_rows(&mut self, rules: &Rules, rows: &[RowChange]) -> Result<()> {
         for (position, index) in rules.table.indexes.iter().enumerate() {

@@ -7,7 +7,7 @@ use spanner_values::{Comparison, Result, Row, Value};
 
 use super::record_keys::RecordKeys;
 use super::spill::{SortedTable, Sorter};
-use super::{Context, Operator};
+use super::{Context, Operator, SessionState};
 use crate::store::PAGE_ROWS;
 
 pub struct ValueSet {
@@ -138,7 +138,7 @@ impl ValueSet {
     }
 }
 
-impl Context {
+impl SessionState {
     async fn count_comparisons(&mut self, count: usize) -> Result<()> {
         /// A comparison is far cheaper than the step of an operator.
         const COMPARISONS_PER_STEP: usize = 16;

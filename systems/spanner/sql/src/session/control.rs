@@ -59,7 +59,7 @@ impl Session {
             if self.inherited_age.is_some() {
                 context.transaction.lock_reads_briefly();
             }
-            context.transaction.set_isolation(context.settings.isolation());
+            context.state.transaction.set_isolation(context.state.settings.isolation());
             context.transaction.id.age =
                 self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
@@ -458,28 +458,28 @@ impl Session {
 
     fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
         let has_begun = self.has_begun();
-        let transaction = &mut self.context.transaction;
+        let transaction = &mut self.context.state.transaction;
         match (name, value.filter(|it| !it.is_empty())) {
             ("transaction_read_only", value) => {
                 let is_on = value.map_or(Some(false), parse_bool).ok_or_else(|| {
                     error!(INVALID_PARAMETER, "\"{name}\" requires a Boolean value")
                 })?;
                 if !is_on
-                    && self.context.is_read_only
+                    && self.context.state.is_read_only
                     && (has_begun || matches!(transaction.mode, Mode::At(_)))
                 {
                     fail!(
                         ACTIVE_TRANSACTION,
                         "transaction read-write mode must be set before any query"
                     );
-                } else if !is_on && self.context.is_read_only {
+                } else if !is_on && self.context.state.is_read_only {
                     transaction.set_isolation(transaction.isolation);
                 }
                 self.context.is_read_only = is_on;
                 self.context.chose_read_only = is_on;
             }
             ("transaction_isolation", value) => {
-                let default = self.context.settings.isolation();
+                let default = self.context.state.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
                 let is_late = has_begun || !self.savepoints.is_empty();
                 // This changes nothing under PostgreSQL's default, and ours keeps its promises.

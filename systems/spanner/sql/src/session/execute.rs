@@ -107,7 +107,7 @@ impl Session {
         self.context.transaction.buffer.end_command(Command::default());
         self.context.routines.end_statement();
         self.context.frame = Frame::new(&self.database, Arc::default(), 0, Vec::new());
-        self.context.sequences.release(&self.context.transaction.snapshot.catalog);
+        self.context.state.sequences.release(&self.context.state.transaction.snapshot.catalog);
         if self.block == Block::Fresh {
             self.block = Block::Implicit;
         }
@@ -204,7 +204,7 @@ impl Session {
     /// `is_first` says that the transaction had neither read nor locked anything before it.
     async fn prepare_retry(&mut self, error: &Error, is_first: bool, attempt: u64) -> Result<bool> {
         let is_single = self.context.is_single;
-        let transaction = &mut self.context.transaction;
+        let transaction = &mut self.context.state.transaction;
         let is_held_back = transaction.outdated_listing().is_some_and(|it| it.is_fixed);
         let is_serializable = transaction.isolation == Isolation::Serializable;
         let is_conflict = match error.code {
@@ -214,7 +214,7 @@ impl Session {
         };
         if std::mem::take(&mut self.context.must_restart) {
             Ok(true)
-        } else if self.context.sequences.has_set {
+        } else if self.context.state.sequences.has_set {
             Ok(false)
         } else if is_conflict && !error.is_raised && is_first && !is_held_back {
             transaction.restart();
@@ -260,7 +260,7 @@ impl Session {
     /// Returns whether an error may be due to an outdated catalog, which is now replaced. Fails if
     /// the catalog cannot be read, since an error such as a missing table may then be false.
     async fn has_newer_catalog(&mut self, error: &Error) -> Result<bool> {
-        let transaction = &mut self.context.transaction;
+        let transaction = &mut self.context.state.transaction;
         let is_final = ["08", "25", "5", "72", code::DEADLOCK, code::COMPLETION_UNKNOWN]
             .iter()
             .any(|it| error.code.starts_with(it));
@@ -269,7 +269,7 @@ impl Session {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;
-        if Arc::ptr_eq(&transaction.snapshot.catalog, &self.context.names.catalog) {
+        if Arc::ptr_eq(&transaction.snapshot.catalog, &self.context.state.names.catalog) {
             return Ok(false);
         } else if !transaction.has_locks {
             // A commit that has failed has used up the transaction's number.
@@ -319,15 +319,15 @@ impl Session {
         }
         let parameters = portal.arguments.values(&compiled, &self.context.environment)?;
         let may_write = self.may_write_later(is_single);
-        let transaction = &mut self.context.transaction;
-        if compiled.footprint.takes_locks && self.context.is_read_only {
+        let transaction = &mut self.context.state.transaction;
+        if compiled.footprint.takes_locks && self.context.state.is_read_only {
             fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
         } else if compiled.footprint.takes_locks {
             transaction.begin_snapshot(true).await?;
             transaction.begin_writing()?;
         } else if compiled.footprint.calls_routines {
             // A routine may write, so this is like the first query of a transaction block.
-            let may_write = may_write || !self.context.is_read_only;
+            let may_write = may_write || !self.context.state.is_read_only;
             transaction.begin_snapshot(may_write).await?;
             transaction.begin_reading(false, may_write);
         } else if !matches!(statement, Statement::Lock(..)) {

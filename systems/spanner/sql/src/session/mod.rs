@@ -134,7 +134,9 @@ impl Session {
             }
         }
         let is_superuser = context.names.is_superuser(context.names.scope.role);
-        for settings in [&mut context.settings, &mut context.lasting, &mut self.committed] {
+        for settings in
+            [&mut context.state.settings, &mut context.state.lasting, &mut self.committed]
+        {
             settings.set_superuser(is_superuser);
         }
         Ok(())

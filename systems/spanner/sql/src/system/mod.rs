@@ -41,7 +41,7 @@ mod types;
 mod view_lines;
 
 pub use functions::call;
-pub use session::{SessionRows, SessionState};
+pub use session::{SessionRows, SessionView};
 use spanner_values::Row;
 
 use crate::catalog::{Namespace, SystemTable};
@@ -50,7 +50,7 @@ type Names = std::sync::Arc<Namespace>;
 
 impl SystemTable {
     /// Returns the rows that a session sees.
-    pub fn rows(&self, names: &Names, session: &SessionState) -> Vec<Row> {
+    pub fn rows(&self, names: &Names, session: &SessionView) -> Vec<Row> {
         self.complete(match self.name {
             "pg_class" => relations::classes(names),
             "pg_attribute" => return columns::attributes(self, names),

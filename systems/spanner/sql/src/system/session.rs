@@ -11,14 +11,14 @@ pub struct SessionRows {
     pub statements: Vec<Row>,
 }
 
-pub struct SessionState<'a> {
+pub struct SessionView<'a> {
     pub settings: &'a Settings,
     /// Returns a setting as SHOW does, also one that belongs to the transaction.
     pub show: &'a dyn Fn(&str) -> String,
     pub rows: &'a SessionRows,
 }
 
-impl SessionState<'_> {
+impl SessionView<'_> {
     pub(super) fn settings(&self) -> Vec<Row> {
         settings::listed().into_iter().map(|it| self.setting(it)).collect()
     }

@@ -7,9 +7,9 @@ use super::constraint::undefined_constraint;
 use super::is_relation;
 use super::places::Found;
 use crate::catalog::{Domain, Relation, Table, View};
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     pub(super) fn comment(&mut self, target: &CommentTarget, text: Option<String>) -> Result<()> {
         match target {
             CommentTarget::Object(kind, name) if is_relation(*kind) => {

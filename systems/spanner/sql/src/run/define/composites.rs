@@ -6,9 +6,9 @@ use spanner_values::{Error, Result, Type, code, fail};
 use super::create::MAX_COLUMNS;
 use crate::bind::{Analysis, StoredText, analyze_body};
 use crate::catalog::{Column, Composite, Kind, Object};
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     pub(super) async fn create_composite(
         &mut self,
         name: &Name,

@@ -7,7 +7,7 @@ use super::places::Place;
 use crate::bind::Binder;
 use crate::catalog::{Column, Derivation, Relation, Table};
 use crate::logical::Field;
-use crate::run::{Context, Spool};
+use crate::run::{Context, SessionState, Spool};
 
 /// PostgreSQL's limit, which also counts dropped columns.
 pub(super) const MAX_COLUMNS: usize = 1600;
@@ -102,7 +102,7 @@ impl Context {
         }
         let oid = self.new_table(&place, columns)?;
         new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
-        let rules = self.rules(&self.table(oid)?)?;
+        let rules = self.state.rules(&self.state.table(oid)?)?;
         let count = self.insert_spool(&rules, rows).await?;
         // The domains come after the rows, since an outer join can give any of them a NULL.
         if domains.iter().any(Option::is_some) {
@@ -120,7 +120,9 @@ impl Context {
         }
         Ok(new.has_data.then_some(count))
     }
+}
 
+impl SessionState {
     /// Adds a column without its constraints and its generation, and returns its position.
     pub(super) fn add_column(
         &mut self,

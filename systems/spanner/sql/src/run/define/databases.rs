@@ -7,10 +7,10 @@ use crate::catalog::{
     ALL_DATABASES, Class, FIRST_DATABASE, Kind, Namespace, Object, Properties, Relation, Role,
     Setting,
 };
-use crate::run::Context;
+use crate::run::SessionState;
 use crate::settings::spelling;
 
-impl Context {
+impl SessionState {
     pub(super) fn create_database(
         &mut self,
         name: &str,

@@ -8,8 +8,8 @@ use spanner_values::{Result, code, error, fail};
 
 use super::is_relation;
 use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, View, index_prefix, privilege};
-use crate::run::Context;
 use crate::run::routine::Event;
+use crate::run::{Context, SessionState};
 
 impl Context {
     pub(super) async fn drop_all(
@@ -177,11 +177,6 @@ impl Context {
         Ok(())
     }
 
-    pub(super) fn drop_sequence(&mut self, sequence: &Sequence) {
-        self.end_sequence(sequence.oid);
-        self.edit().remove(sequence.oid);
-    }
-
     pub(super) async fn truncate(
         &mut self,
         names: &[Name],
@@ -254,6 +249,13 @@ impl Context {
         }
         self.frame.triggers = Default::default();
         Ok(())
+    }
+}
+
+impl SessionState {
+    pub(super) fn drop_sequence(&mut self, sequence: &Sequence) {
+        self.end_sequence(sequence.oid);
+        self.edit().remove(sequence.oid);
     }
 
     pub(super) fn cascade(

@@ -5,7 +5,7 @@ use spanner_values::{Error, Result, fail};
 
 use super::roles::INVALID_GRANT;
 use crate::catalog::{ALL_DATABASES, Class, EVERYONE, Relation, Securable, privilege};
-use crate::run::Context;
+use crate::run::SessionState;
 
 const NOT_REVOKED: &str = "01006";
 const NOT_GRANTED: &str = "01007";
@@ -18,7 +18,7 @@ pub struct Target {
     pub name: String,
 }
 
-impl Context {
+impl SessionState {
     pub(super) fn grant(&mut self, grant: &ast::Grant) -> Result<()> {
         let mut targets = Vec::new();
         for name in &grant.names {

@@ -64,10 +64,10 @@ impl Context {
     async fn populate(&mut self, table: &Arc<Table>) -> Result<usize> {
         let query = table.query().expect("It is a materialized view.");
         // The owner's functions must not run with the rights of another role that refreshes.
-        let caller = self.routines.definer.replace(table.properties.owner);
+        let caller = self.definer.replace(table.properties.owner);
         self.update_names();
         let rows = self.rows_of(|binder| binder.materialized_rows(&query)).await;
-        self.routines.definer = caller;
+        self.definer = caller;
         self.update_names();
         let rows = rows?;
         if self.table(table.oid).ok().as_ref() != Some(table) {

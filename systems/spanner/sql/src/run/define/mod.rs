@@ -39,7 +39,7 @@ use crate::bind::{Binder, check_stored_constant};
 use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
 use crate::logical::{Query, Rules, Work};
 use crate::plan::{PhysicalPlan, plan};
-use crate::run::{Context, Frame, Operator, RowChange, Spool, TablePages};
+use crate::run::{Context, Frame, Operator, RowChange, SessionState, Spool, TablePages};
 use crate::statistics::Statistics;
 use crate::store::{listing_conflict, refusal_error};
 
@@ -204,108 +204,6 @@ impl Context {
         Ok(())
     }
 
-    fn catalog(&self) -> Arc<Catalog> {
-        self.transaction.snapshot.catalog.clone()
-    }
-
-    fn edit(&mut self) -> &mut Catalog {
-        assert!(self.transaction.base.is_some(), "Only its locker changes the catalog.");
-        Arc::make_mut(&mut self.transaction.snapshot.catalog)
-    }
-
-    fn table(&self, oid: u32) -> Result<Arc<Table>> {
-        self.transaction.snapshot.catalog.table(oid).cloned()
-    }
-
-    /// Changes a table. Its revision grows, so the commit fences it.
-    fn edit_table(&mut self, oid: u32, change: impl FnOnce(&mut Table)) -> Result<Arc<Table>> {
-        let mut table = Table::clone(&*self.table(oid)?);
-        change(&mut table);
-        self.adapt_to_old_nodes(&mut table)?;
-        table.revision += 1;
-        self.put(Relation::Table(table.into()));
-        self.table(oid)
-    }
-
-    fn put(&mut self, relation: Relation) {
-        self.edit().put(relation);
-    }
-
-    /// Changes the name or the properties of a relation or an object.
-    fn edit_header(&mut self, oid: u32, change: impl FnOnce(&mut String, &mut Properties)) {
-        let catalog = &self.transaction.snapshot.catalog;
-        if let Some(mut relation) = catalog.relations.get(&oid).cloned() {
-            let (name, properties) = relation.header_mut();
-            change(name, properties);
-            self.put(relation);
-        } else {
-            self.edit_object(oid, |it| change(&mut it.name, &mut it.properties));
-        }
-    }
-
-    fn edit_object(&mut self, oid: u32, change: impl FnOnce(&mut Object)) {
-        let found = self.transaction.snapshot.catalog.object(oid);
-        let mut object = found.expect("The statement has found it.").clone();
-        change(&mut object);
-        self.edit().put_object(object.into());
-    }
-
-    fn new_oid(&mut self) -> u32 {
-        self.edit().header.assigned_oids += 1;
-        FIRST_OID + self.edit().header.assigned_oids
-    }
-
-    fn skip(&mut self, is_optional: bool, code: &'static str, message: String) -> Result<()> {
-        if !is_optional {
-            return Err(spanner_values::Error::new(code, message));
-        }
-        self.notify(
-            "NOTICE",
-            if message.ends_with("exists") { code } else { code::SUCCESS },
-            message + ", skipping",
-        );
-        Ok(())
-    }
-
-    fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
-        let names = self.namespace();
-        let environment = Environment { names: names.clone(), ..self.environment.clone() };
-        let mut binder = Binder::new(&names, &environment);
-        binder.is_verbatim = true;
-        binder.keeps_collate = true;
-        if let Some((variables, _)) = &self.routines.variables {
-            binder.set_variables(variables.clone());
-        }
-        let bound = bind(&mut binder)?;
-        binder.check_parameters()?;
-        binder
-            .footprint
-            .relations
-            .iter()
-            .try_for_each(|it| self.transaction.check_listed(it.oid()))?;
-        Ok(bound)
-    }
-
-    /// Returns the text under which an expression is stored.
-    fn deparse(&self, table: &Table, expr: &Expr) -> Result<String> {
-        self.deparse_over(&table.quoted_columns(), expr)
-    }
-
-    fn deparse_over(&self, columns: &[String], expr: &Expr) -> Result<String> {
-        let mut types = Vec::new();
-        expr.contains(&mut |part| {
-            if let Expr::Constant(_, ty) = part {
-                types.push(*ty);
-            }
-            false
-        });
-        types.into_iter().try_for_each(check_stored_constant)?;
-        let environment =
-            Environment { names: self.namespace().stored(), ..self.environment.clone() };
-        let text = Deparser { environment: &environment, columns }.text(expr);
-        spanner_syntax::parse_expression(&text).map(|_| text)
-    }
-
     /// Keeps other writers from a table, because the commit would discard what they write after
     /// this statement has returned. A single statement needs only the locks of its commit.
     async fn lock_table(&mut self, table: u32) -> Result<()> {
@@ -389,7 +287,7 @@ impl Context {
                 binder.environment,
                 &Statistics::default(),
             )?;
-            let values = match &self.routines.variables {
+            let values = match &self.variables {
                 Some((_, values)) => values.clone(),
                 None => self.frame.parameters.clone(),
             };
@@ -399,7 +297,7 @@ impl Context {
             Ok((work, frame))
         })?;
         let Work::Query(plan) = work else { unreachable!("A query stays one.") };
-        self.routines.variables = None;
+        self.variables = None;
         self.frame = frame;
         let command = self.transaction.buffer.begin_command()?;
         self.frame.view = Some(command);
@@ -434,6 +332,110 @@ impl Context {
             self.transaction.race(call).await?.map_err(refusal_error)?;
         }
         Ok(())
+    }
+}
+
+impl SessionState {
+    fn catalog(&self) -> Arc<Catalog> {
+        self.transaction.snapshot.catalog.clone()
+    }
+
+    fn edit(&mut self) -> &mut Catalog {
+        assert!(self.transaction.base.is_some(), "Only its locker changes the catalog.");
+        Arc::make_mut(&mut self.transaction.snapshot.catalog)
+    }
+
+    fn table(&self, oid: u32) -> Result<Arc<Table>> {
+        self.transaction.snapshot.catalog.table(oid).cloned()
+    }
+
+    /// Changes a table. Its revision grows, so the commit fences it.
+    fn edit_table(&mut self, oid: u32, change: impl FnOnce(&mut Table)) -> Result<Arc<Table>> {
+        let mut table = Table::clone(&*self.table(oid)?);
+        change(&mut table);
+        self.adapt_to_old_nodes(&mut table)?;
+        table.revision += 1;
+        self.put(Relation::Table(table.into()));
+        self.table(oid)
+    }
+
+    fn put(&mut self, relation: Relation) {
+        self.edit().put(relation);
+    }
+
+    /// Changes the name or the properties of a relation or an object.
+    fn edit_header(&mut self, oid: u32, change: impl FnOnce(&mut String, &mut Properties)) {
+        let catalog = &self.transaction.snapshot.catalog;
+        if let Some(mut relation) = catalog.relations.get(&oid).cloned() {
+            let (name, properties) = relation.header_mut();
+            change(name, properties);
+            self.put(relation);
+        } else {
+            self.edit_object(oid, |it| change(&mut it.name, &mut it.properties));
+        }
+    }
+
+    fn edit_object(&mut self, oid: u32, change: impl FnOnce(&mut Object)) {
+        let found = self.transaction.snapshot.catalog.object(oid);
+        let mut object = found.expect("The statement has found it.").clone();
+        change(&mut object);
+        self.edit().put_object(object.into());
+    }
+
+    fn new_oid(&mut self) -> u32 {
+        self.edit().header.assigned_oids += 1;
+        FIRST_OID + self.edit().header.assigned_oids
+    }
+
+    fn skip(&mut self, is_optional: bool, code: &'static str, message: String) -> Result<()> {
+        if !is_optional {
+            return Err(spanner_values::Error::new(code, message));
+        }
+        self.notify(
+            "NOTICE",
+            if message.ends_with("exists") { code } else { code::SUCCESS },
+            message + ", skipping",
+        );
+        Ok(())
+    }
+
+    fn bind<T>(&self, bind: impl FnOnce(&mut Binder) -> Result<T>) -> Result<T> {
+        let names = self.namespace();
+        let environment = Environment { names: names.clone(), ..self.environment.clone() };
+        let mut binder = Binder::new(&names, &environment);
+        binder.is_verbatim = true;
+        binder.keeps_collate = true;
+        if let Some((variables, _)) = &self.variables {
+            binder.set_variables(variables.clone());
+        }
+        let bound = bind(&mut binder)?;
+        binder.check_parameters()?;
+        binder
+            .footprint
+            .relations
+            .iter()
+            .try_for_each(|it| self.transaction.check_listed(it.oid()))?;
+        Ok(bound)
+    }
+
+    /// Returns the text under which an expression is stored.
+    fn deparse(&self, table: &Table, expr: &Expr) -> Result<String> {
+        self.deparse_over(&table.quoted_columns(), expr)
+    }
+
+    fn deparse_over(&self, columns: &[String], expr: &Expr) -> Result<String> {
+        let mut types = Vec::new();
+        expr.contains(&mut |part| {
+            if let Expr::Constant(_, ty) = part {
+                types.push(*ty);
+            }
+            false
+        });
+        types.into_iter().try_for_each(check_stored_constant)?;
+        let environment =
+            Environment { names: self.namespace().stored(), ..self.environment.clone() };
+        let text = Deparser { environment: &environment, columns }.text(expr);
+        spanner_syntax::parse_expression(&text).map(|_| text)
     }
 }
 

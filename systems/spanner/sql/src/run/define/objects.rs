@@ -11,7 +11,7 @@ use crate::catalog::{
     CITEXT, Class, EXTENSIONS, Kind, Object, Properties, Relation, TRIGRAMS, is_trigram_class,
     lease_key, privilege,
 };
-use crate::run::Context;
+use crate::run::{Context, SessionState};
 
 const DUPLICATE_DATABASE: &str = "42P04";
 const DUPLICATE_SCHEMA: &str = "42P06";
@@ -133,6 +133,52 @@ impl Context {
         Ok(())
     }
 
+    fn rename_schema(&mut self, schema: &Object, name: &str) -> Result<()> {
+        self.check_database_right(privilege::CREATE)?;
+        self.is_free_object(schema.class(), name, false)?;
+        let before = self.namespace().stored();
+        self.edit_header(schema.oid, |old, _| *old = name.into());
+        for table in before.tables().filter(|it| it.properties.schema == schema.oid) {
+            self.edit_table(table.oid, |_| {})?;
+        }
+        for relation in before.relations().filter(|it| it.properties().schema == schema.oid) {
+            self.claim(&Place { schema: schema.oid, name: relation.identity().0.into() })?;
+        }
+        self.respell_references(&before, None)
+    }
+
+    async fn empty_schema(&mut self, schema: &Object, cascades: bool) -> Result<()> {
+        let before = self.namespace().stored();
+        let title = format!("schema {}", schema.name);
+        let mut relations = BTreeSet::new();
+        for relation in before.relations().filter(|it| it.properties().schema == schema.oid) {
+            if !matches!(relation, Relation::Sequence(it) if it.owner.is_some()) {
+                self.cascade(
+                    cascades,
+                    &title,
+                    format!("{} {}", relation.noun(), relation.identity().0),
+                )?;
+                relations.insert(relation.oid());
+            }
+        }
+        self.drop_relations(relations, "schema", cascades).await?;
+        let mut objects = Vec::new();
+        for object in before.objects().filter(|it| it.properties.schema == schema.oid) {
+            self.cascade(cascades, &title, format!("{} {}", object.noun(), object.name))?;
+            objects.push(Object::clone(object));
+        }
+        // The remaining tables must be valid again before they lose the columns of these types.
+        self.drop_references(&before, cascades).await?;
+        // Schemas hold no schemas, so this recursion ends there.
+        Box::pin(self.drop_objects(&objects, cascades)).await?;
+        if schema.is_temporary_schema() {
+            self.transaction.buffer.write(lease_key(schema.oid), None, false)?;
+        }
+        Ok(())
+    }
+}
+
+impl SessionState {
     /// Returns whether an object can take a name. If not, that is an error or a notice.
     pub(super) fn is_free_object(
         &mut self,
@@ -195,49 +241,5 @@ impl Context {
         let names = self.namespace();
         let database = names.catalog.object(names.scope.database);
         names.check_object(database.expect("The session was checked."), privilege)
-    }
-
-    fn rename_schema(&mut self, schema: &Object, name: &str) -> Result<()> {
-        self.check_database_right(privilege::CREATE)?;
-        self.is_free_object(schema.class(), name, false)?;
-        let before = self.namespace().stored();
-        self.edit_header(schema.oid, |old, _| *old = name.into());
-        for table in before.tables().filter(|it| it.properties.schema == schema.oid) {
-            self.edit_table(table.oid, |_| {})?;
-        }
-        for relation in before.relations().filter(|it| it.properties().schema == schema.oid) {
-            self.claim(&Place { schema: schema.oid, name: relation.identity().0.into() })?;
-        }
-        self.respell_references(&before, None)
-    }
-
-    async fn empty_schema(&mut self, schema: &Object, cascades: bool) -> Result<()> {
-        let before = self.namespace().stored();
-        let title = format!("schema {}", schema.name);
-        let mut relations = BTreeSet::new();
-        for relation in before.relations().filter(|it| it.properties().schema == schema.oid) {
-            if !matches!(relation, Relation::Sequence(it) if it.owner.is_some()) {
-                self.cascade(
-                    cascades,
-                    &title,
-                    format!("{} {}", relation.noun(), relation.identity().0),
-                )?;
-                relations.insert(relation.oid());
-            }
-        }
-        self.drop_relations(relations, "schema", cascades).await?;
-        let mut objects = Vec::new();
-        for object in before.objects().filter(|it| it.properties.schema == schema.oid) {
-            self.cascade(cascades, &title, format!("{} {}", object.noun(), object.name))?;
-            objects.push(Object::clone(object));
-        }
-        // The remaining tables must be valid again before they lose the columns of these types.
-        self.drop_references(&before, cascades).await?;
-        // Schemas hold no schemas, so this recursion ends there.
-        Box::pin(self.drop_objects(&objects, cascades)).await?;
-        if schema.is_temporary_schema() {
-            self.transaction.buffer.write(lease_key(schema.oid), None, false)?;
-        }
-        Ok(())
     }
 }

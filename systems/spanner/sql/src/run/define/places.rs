@@ -8,7 +8,7 @@ use spanner_values::{Error, Result, code, error, fail};
 use crate::catalog::{
     ALL_DATABASES, Class, Object, Properties, Relation, TEMPORARY_SCHEMA, Table, privilege,
 };
-use crate::run::Context;
+use crate::run::SessionState;
 
 /// PostgreSQL's limit.
 const MAX_NAME_BYTES: usize = 63;
@@ -25,7 +25,7 @@ pub struct Found {
     pub own: u32,
 }
 
-impl Context {
+impl SessionState {
     /// Returns the place of a new relation. If that is taken, it is an error or a notice.
     pub(super) fn free_place(&mut self, name: &Name, is_optional: bool) -> Result<Option<Place>> {
         let schema = self.creation_schema(name.schema.as_deref())?;

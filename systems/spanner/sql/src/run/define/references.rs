@@ -10,7 +10,7 @@ use spanner_values::{Error, Result};
 
 use crate::bind::{StoredText, spell_view};
 use crate::catalog::{Class, Column, Domain, Key, Namespace, Object, Table, View};
-use crate::run::Context;
+use crate::run::{Context, SessionState};
 
 /// An object as it was before a change.
 struct Referent<'a> {
@@ -20,7 +20,7 @@ struct Referent<'a> {
     oid: u32,
 }
 
-impl Context {
+impl SessionState {
     /// Gives all references the present names of their objects. If only one object has changed, its
     /// old name spares binding most texts.
     pub(super) fn respell_references(
@@ -60,7 +60,9 @@ impl Context {
         }
         self.refuse_broken_views(before, &views)
     }
+}
 
+impl Context {
     /// Drops everything that refers to an object which is gone since `before`.
     pub(super) async fn drop_references(
         &mut self,

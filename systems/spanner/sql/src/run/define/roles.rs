@@ -8,12 +8,12 @@ use crate::catalog::{
     Securable, privilege,
 };
 use crate::login::{MIGRATION_MARK, needs_roles};
-use crate::run::Context;
+use crate::run::SessionState;
 use crate::sync::lock;
 
 pub const INVALID_GRANT: &str = "0LP01";
 
-impl Context {
+impl SessionState {
     pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
         let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
         self.check_role_administration(&new)?;

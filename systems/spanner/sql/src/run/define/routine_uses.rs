@@ -11,9 +11,9 @@ use crate::bind::{
     Binder, StoredText, analyze_body, condition_columns, condition_reads, neutral_environment,
 };
 use crate::catalog::{Catalog, Column, FIRST_OID, Kind, Namespace, Object, Table, Trigger};
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     /// Drops the routines and the triggers that need something which is gone since `before`.
     pub(super) fn drop_routine_uses(
         &mut self,

@@ -17,8 +17,8 @@ use crate::catalog::{
     privilege, type_with_oid,
 };
 use crate::plan;
-use crate::run::Context;
 use crate::run::routine::without_position;
+use crate::run::{Context, SessionState};
 use crate::settings::{is_identity, spelling};
 
 /// PostgreSQL's limit.
@@ -42,7 +42,7 @@ impl Context {
                 Ok(())
             }
             RoutineDefinition::Alter(kind, signature, alteration) => {
-                self.alter_routine(&*self.own_routine(*kind, signature)?, alteration)
+                self.state.alter_routine(&*self.state.own_routine(*kind, signature)?, alteration)
             }
             RoutineDefinition::Drop { kind, signatures, is_optional, cascades } => {
                 self.drop_routines(*kind, signatures, *is_optional, *cascades).await
@@ -76,7 +76,11 @@ impl Context {
             Some(_) => return Err(duplicate(name)),
             None => {
                 self.fence_built_in_calls(name)?;
-                self.add_object(name, self.new_properties(schema), Kind::Routine(routine.into()))
+                self.state.add_object(
+                    name,
+                    self.state.new_properties(schema),
+                    Kind::Routine(routine.into()),
+                )
             }
         };
         self.refuse_captured_calls(&before, name, oid)?;
@@ -86,6 +90,31 @@ impl Context {
         Ok(())
     }
 
+    async fn drop_routines(
+        &mut self,
+        kind: RoutineKind,
+        signatures: &[Signature],
+        is_optional: bool,
+        cascades: bool,
+    ) -> Result<()> {
+        self.drop_abandoned_schemas().await?;
+        let before = self.namespace().stored();
+        let mut oids = Vec::new();
+        for signature in signatures {
+            match self.own_routine(kind, signature) {
+                Ok(object) => oids.push(object.oid),
+                Err(error) if error.message.ends_with("does not exist") => {
+                    self.skip(is_optional, error.code, error.message.clone())?
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        oids.into_iter().for_each(|oid| self.edit().remove(oid));
+        self.drop_references(&before, cascades).await
+    }
+}
+
+impl SessionState {
     fn new_routine(&mut self, new: &NewRoutine) -> Result<Routine> {
         let language = match new.language.as_deref().map(str::to_ascii_lowercase).as_deref() {
             Some("sql") => Language::Sql,
@@ -264,29 +293,6 @@ impl Context {
         self.respell_references(&before, Some(&object.name))?;
         self.fence_built_in_calls(name)?;
         self.refuse_captured_calls(&before, name, object.oid)
-    }
-
-    async fn drop_routines(
-        &mut self,
-        kind: RoutineKind,
-        signatures: &[Signature],
-        is_optional: bool,
-        cascades: bool,
-    ) -> Result<()> {
-        self.drop_abandoned_schemas().await?;
-        let before = self.namespace().stored();
-        let mut oids = Vec::new();
-        for signature in signatures {
-            match self.own_routine(kind, signature) {
-                Ok(object) => oids.push(object.oid),
-                Err(error) if error.message.ends_with("does not exist") => {
-                    self.skip(is_optional, error.code, error.message.clone())?
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        oids.into_iter().for_each(|oid| self.edit().remove(oid));
-        self.drop_references(&before, cascades).await
     }
 
     fn grant_routines(&mut self, grant: &RoutineGrant) -> Result<()> {

@@ -7,9 +7,9 @@ use spanner_values::{Error, Result, Type, code, fail, quote_literal};
 
 use super::places::Place;
 use crate::catalog::{Properties, Relation, Sequence, Table};
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     /// Runs CREATE SEQUENCE.
     pub(super) fn create_free_sequence(
         &mut self,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use spanner_values::{Error, Result};
 
 use crate::catalog::{Kind, Object, OnCommit, Properties, Relation, SUPERUSER, Table, privilege};
-use crate::run::Context;
+use crate::run::{Context, SessionState};
 use crate::store::prefix_span;
 use crate::sync::lock;
 
@@ -85,7 +85,9 @@ impl Context {
         }
         Ok(())
     }
+}
 
+impl SessionState {
     /// Returns the session's temporary schema, which this may create.
     pub(super) fn temporary_schema(&mut self) -> Result<u32> {
         self.check_database_right(privilege::TEMPORARY)?;

@@ -9,9 +9,9 @@ use spanner_values::{Error, Expr, Result, code, error, fail, is_in_postgres};
 
 use crate::bind::{condition_columns, condition_reads};
 use crate::catalog::{Relation, TRIGGER_TYPE, Table, Timing, Trigger, privilege};
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     pub(super) fn define_trigger(&mut self, definition: &TriggerDefinition) -> Result<()> {
         match definition {
             TriggerDefinition::Create(new) => self.create_trigger(new),

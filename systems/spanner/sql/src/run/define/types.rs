@@ -12,9 +12,9 @@ use spanner_values::{Enumeration, Error, LabelPlace, Result, Type, code, fail, q
 
 use super::constraint::{check_free, undefined_constraint};
 use crate::catalog::{Check, Class, Domain, Kind, Object, Table};
-use crate::run::Context;
+use crate::run::{Context, SessionState};
 
-impl Context {
+impl SessionState {
     pub(super) fn create_enum(&mut self, name: &Name, labels: &[String]) -> Result<()> {
         let schema = self.type_schema(name)?;
         let mut enumeration = Enumeration::new(quote_name(&name.name));
@@ -50,68 +50,11 @@ impl Context {
         Ok(())
     }
 
-    pub(super) async fn alter_type(
-        &mut self,
-        object: &Object,
-        alteration: &Alteration,
-    ) -> Result<()> {
-        match (&object.kind, alteration) {
-            (_, Alteration::Rename(name)) => {
-                self.check_creation(object.properties.schema)?;
-                self.move_type(object, object.properties.schema, name)
-            }
-            (_, Alteration::SetSchema(schema)) => {
-                match self.new_schema(&object.properties, schema)? {
-                    same if same == object.properties.schema => Ok(()),
-                    schema => self.move_type(object, schema, &object.name),
-                }
-            }
-            (Kind::Enum(labels), _) => self.alter_enum(object.oid, labels.clone(), alteration),
-            (Kind::Domain(domain), _) => self.alter_domain(object, domain, alteration).await,
-            _ => fail!(WRONG_OBJECT, "{} is neither an enum nor a domain", object.name),
-        }
-    }
-
     /// Replaces the definition of a domain, if that differs.
     pub(super) fn set_domain(&mut self, oid: u32, domain: Domain) -> Result<()> {
         if self.catalog().object(oid).and_then(Object::domain).is_some_and(|old| *old != domain) {
             self.edit_object(oid, |it| it.kind = Kind::Domain(domain));
             self.fence_type(oid)?;
-        }
-        Ok(())
-    }
-
-    /// Drops the domains and the columns that have a type.
-    pub(super) async fn drop_uses_of_type(
-        &mut self,
-        object: &Object,
-        cascades: bool,
-    ) -> Result<()> {
-        let title = format!("type {}", object.name);
-        for other in self.namespace().objects() {
-            if other.domain().is_some_and(|it| it.base.has_type(object.oid)) {
-                self.cascade(cascades, &title, format!("type {}", other.name))?;
-                // The base of a domain is no domain, so this recursion ends there.
-                Box::pin(self.drop_objects(&[Object::clone(other)], cascades)).await?;
-            }
-        }
-        self.drop_attributes_of_type(object, cascades)?;
-        let queries = self.tables_with_type(object.oid).into_iter().filter_map(|it| it.query());
-        self.drop_views(&Vec::from_iter(queries), &title, cascades).await?;
-        for table in self.tables_with_type(object.oid) {
-            for position in 0..table.columns.len() {
-                let column = self.table(table.oid)?.columns[position].clone();
-                if column.has_type(object.oid) {
-                    self.cascade(
-                        cascades,
-                        &title,
-                        format!("column {} of table {}", column.name, table.name),
-                    )?;
-                    let before = self.namespace().stored();
-                    self.drop_column(table.oid, position, cascades).await?;
-                    self.drop_references(&before, cascades).await?;
-                }
-            }
         }
         Ok(())
     }
@@ -167,6 +110,104 @@ impl Context {
         self.fence_type(oid)
     }
 
+    /// Adds a check to the table that stands for a domain.
+    fn add_domain_check(
+        &mut self,
+        table: &mut Table,
+        name: Option<&str>,
+        check: &Constraint,
+    ) -> Result<()> {
+        let expr = match check {
+            Constraint::Check(expr) => expr,
+            Constraint::NotValid(_) => return Err(Error::unsupported("NOT VALID for a domain")),
+            _ => fail!(SYNTAX, "a domain can have only checks and NOT NULL"),
+        };
+        let name =
+            name.map_or_else(|| self.choose_name(table, &[], "check"), |it| Ok(it.into()))?;
+        check_free(table, &name)?;
+        let expr = self.bind(|it| {
+            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
+        })?;
+        let text = self.deparse_over(&["VALUE".into()], &expr)?;
+        table.checks.push(Check { oid: self.new_oid(), name, text, ..Check::default() });
+        Ok(())
+    }
+
+    fn tables_with_type(&self, oid: u32) -> Vec<Arc<Table>> {
+        let names = self.namespace();
+        names
+            .tables()
+            .filter(|table| table.columns.iter().any(|it| it.has_type(oid)))
+            .cloned()
+            .collect()
+    }
+
+    fn fence_type(&mut self, oid: u32) -> Result<()> {
+        for table in self.tables_with_type(oid) {
+            self.edit_table(table.oid, |_| {})?;
+        }
+        Ok(())
+    }
+}
+
+impl Context {
+    pub(super) async fn alter_type(
+        &mut self,
+        object: &Object,
+        alteration: &Alteration,
+    ) -> Result<()> {
+        match (&object.kind, alteration) {
+            (_, Alteration::Rename(name)) => {
+                self.check_creation(object.properties.schema)?;
+                self.move_type(object, object.properties.schema, name)
+            }
+            (_, Alteration::SetSchema(schema)) => {
+                match self.new_schema(&object.properties, schema)? {
+                    same if same == object.properties.schema => Ok(()),
+                    schema => self.move_type(object, schema, &object.name),
+                }
+            }
+            (Kind::Enum(labels), _) => self.alter_enum(object.oid, labels.clone(), alteration),
+            (Kind::Domain(domain), _) => self.alter_domain(object, domain, alteration).await,
+            _ => fail!(WRONG_OBJECT, "{} is neither an enum nor a domain", object.name),
+        }
+    }
+
+    /// Drops the domains and the columns that have a type.
+    pub(super) async fn drop_uses_of_type(
+        &mut self,
+        object: &Object,
+        cascades: bool,
+    ) -> Result<()> {
+        let title = format!("type {}", object.name);
+        for other in self.namespace().objects() {
+            if other.domain().is_some_and(|it| it.base.has_type(object.oid)) {
+                self.cascade(cascades, &title, format!("type {}", other.name))?;
+                // The base of a domain is no domain, so this recursion ends there.
+                Box::pin(self.drop_objects(&[Object::clone(other)], cascades)).await?;
+            }
+        }
+        self.drop_attributes_of_type(object, cascades)?;
+        let queries = self.tables_with_type(object.oid).into_iter().filter_map(|it| it.query());
+        self.drop_views(&Vec::from_iter(queries), &title, cascades).await?;
+        for table in self.tables_with_type(object.oid) {
+            for position in 0..table.columns.len() {
+                let column = self.table(table.oid)?.columns[position].clone();
+                if column.has_type(object.oid) {
+                    self.cascade(
+                        cascades,
+                        &title,
+                        format!("column {} of table {}", column.name, table.name),
+                    )?;
+                    let before = self.namespace().stored();
+                    self.drop_column(table.oid, position, cascades).await?;
+                    self.drop_references(&before, cascades).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     async fn alter_domain(
         &mut self,
         object: &Object,
@@ -211,45 +252,6 @@ impl Context {
                     self.validate(&table, &condition, error).await?;
                 }
             }
-        }
-        Ok(())
-    }
-
-    /// Adds a check to the table that stands for a domain.
-    fn add_domain_check(
-        &mut self,
-        table: &mut Table,
-        name: Option<&str>,
-        check: &Constraint,
-    ) -> Result<()> {
-        let expr = match check {
-            Constraint::Check(expr) => expr,
-            Constraint::NotValid(_) => return Err(Error::unsupported("NOT VALID for a domain")),
-            _ => fail!(SYNTAX, "a domain can have only checks and NOT NULL"),
-        };
-        let name =
-            name.map_or_else(|| self.choose_name(table, &[], "check"), |it| Ok(it.into()))?;
-        check_free(table, &name)?;
-        let expr = self.bind(|it| {
-            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
-        })?;
-        let text = self.deparse_over(&["VALUE".into()], &expr)?;
-        table.checks.push(Check { oid: self.new_oid(), name, text, ..Check::default() });
-        Ok(())
-    }
-
-    fn tables_with_type(&self, oid: u32) -> Vec<Arc<Table>> {
-        let names = self.namespace();
-        names
-            .tables()
-            .filter(|table| table.columns.iter().any(|it| it.has_type(oid)))
-            .cloned()
-            .collect()
-    }
-
-    fn fence_type(&mut self, oid: u32) -> Result<()> {
-        for table in self.tables_with_type(oid) {
-            self.edit_table(table.oid, |_| {})?;
         }
         Ok(())
     }

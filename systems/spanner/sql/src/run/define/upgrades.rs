@@ -12,7 +12,7 @@ use std::sync::Arc;
 use spanner_values::{Result, code};
 
 use crate::catalog::{Catalog, Relation, Table};
-use crate::run::Context;
+use crate::run::SessionState;
 
 const IGNORED_COLLATION: &str = "the default collation is stored in place of this one, because \
     a node may lack it: the order is the same, but letters beyond ASCII have a case. Run the \
@@ -33,7 +33,7 @@ pub enum OldNodes {
     Unknown,
 }
 
-impl Context {
+impl SessionState {
     /// Finds out what the next definition may store.
     pub(super) async fn ask_for_old_nodes(&mut self) -> Result<()> {
         self.old_nodes = if self.transaction.has_downgrade().await? {

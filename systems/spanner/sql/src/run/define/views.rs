@@ -13,9 +13,9 @@ use crate::catalog::{
 };
 use crate::logical::Work;
 use crate::plan;
-use crate::run::Context;
+use crate::run::SessionState;
 
-impl Context {
+impl SessionState {
     pub(super) fn create_view(
         &mut self,
         name: &Name,

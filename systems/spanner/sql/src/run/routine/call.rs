@@ -83,7 +83,7 @@ impl Context {
                 return Ok(());
             }
             // Privileges are checked when it runs.
-            self.routines.definer = Some(crate::catalog::SUPERUSER);
+            self.definer = Some(crate::catalog::SUPERUSER);
             let path = self.names.scope.path.clone();
             let mut names = self.namespace();
             Arc::make_mut(&mut names).scope.path = path;
@@ -131,7 +131,7 @@ impl Context {
         let mut caller = Caller {
             is_single: std::mem::take(&mut self.is_single),
             is_stable: std::mem::replace(&mut self.routines.is_stable, is_stable),
-            definer: self.routines.definer,
+            definer: self.definer,
             expected_values: std::mem::replace(&mut self.sequences.expected, 1),
             snapshot: None,
             settings,
@@ -140,12 +140,12 @@ impl Context {
             caller.snapshot = Some((self.frame.view.take(), self.transaction.statement_time));
         }
         if let (Some(object), true) = (object, routine.is_some_and(|it| it.is_definer)) {
-            self.routines.definer = Some(object.properties.owner);
+            self.definer = Some(object.properties.owner);
         }
         if let Some((_, changed)) = &caller.settings {
             self.settings = changed.clone();
             self.obey_settings();
-        } else if self.routines.definer != caller.definer {
+        } else if self.definer != caller.definer {
             self.update_names();
         }
         Ok(caller)

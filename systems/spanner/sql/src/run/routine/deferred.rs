@@ -93,7 +93,7 @@ impl Context {
     }
 
     pub(super) fn defer(&mut self, firing: Firing) -> Result<()> {
-        let database = &self.transaction.database;
+        let database = &self.state.transaction.database;
         let deferred = &mut self.routines.deferred;
         let new_budget = || database.budget(database.limits.transaction_bytes);
         let memory = deferred.memory.get_or_insert_with(new_budget);

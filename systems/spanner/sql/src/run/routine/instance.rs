@@ -14,7 +14,7 @@ use crate::catalog::{
     Catalog, Declared, Derivation, Element, Language, Namespace, Object, PG_CATALOG, Table,
 };
 use crate::logical::Typed;
-use crate::run::Context;
+use crate::run::{Context, SessionState};
 use crate::store::Budget;
 
 /// The most bodies, and the most stored expressions, that a session keeps.
@@ -182,14 +182,6 @@ impl Context {
         Ok(declared)
     }
 
-    /// Returns the session's namespace. A change of a setting renews that by itself.
-    pub(super) fn current_names(&mut self) -> Arc<Namespace> {
-        if Arc::ptr_eq(&self.names.catalog, &self.transaction.snapshot.catalog) {
-            return self.names.clone();
-        }
-        self.update_names()
-    }
-
     /// Fails if the session asks for a variant of PL/pgSQL that Spanner lacks.
     fn check_language_settings(&self) -> Result<()> {
         for (name, default) in
@@ -209,13 +201,23 @@ impl Context {
     }
 
     fn cache(&mut self) -> &mut Cache {
-        let catalog = &self.transaction.snapshot.catalog;
+        let catalog = &self.state.transaction.snapshot.catalog;
         let cache = &mut self.routines.cache;
         let is_full = cache.instances.len().max(cache.expressions.len()) > MAX_KEPT;
         if is_full || !cache.catalog.as_ref().is_some_and(|it| Arc::ptr_eq(it, catalog)) {
             *cache = Cache { catalog: Some(catalog.clone()), ..Cache::default() };
         }
         cache
+    }
+}
+
+impl SessionState {
+    /// Returns the session's namespace. A change of a setting renews that by itself.
+    pub(super) fn current_names(&mut self) -> Arc<Namespace> {
+        if Arc::ptr_eq(&self.names.catalog, &self.transaction.snapshot.catalog) {
+            return self.names.clone();
+        }
+        self.update_names()
     }
 }
 

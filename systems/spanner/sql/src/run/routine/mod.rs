@@ -35,7 +35,6 @@ pub use self::deferred::{DeferredMark, DeferredTriggers};
 use self::instance::Cache;
 pub use self::instance::without_position;
 pub use self::triggers::{Event, Firing, StatementTriggers};
-use crate::bind::Variables;
 use crate::catalog::Relation;
 use crate::run::{Context, Suspensions};
 use crate::store::Budget;
@@ -56,13 +55,8 @@ const NOTICE_BYTES: usize = 512;
 pub struct Routines {
     cache: Cache,
     pub deferred: DeferredTriggers,
-    /// The owner of the innermost running routine with SECURITY DEFINER, or of the materialized
-    /// view that is being filled.
-    pub definer: Option<u32>,
     /// The number of triggers that are running.
     pub trigger_depth: usize,
-    /// The variables that a running CREATE TABLE AS can read, and their values.
-    pub variables: Option<(Variables, spanner_values::Row)>,
     /// The table whose rows ALTER TABLE is writing again. Some of them are missing meanwhile.
     pub rewritten: Option<u32>,
     levels: usize,
@@ -119,7 +113,7 @@ impl Context {
             _ => least.starts_with("debug"),
         };
         if is_shown {
-            let database = &self.transaction.database;
+            let database = &self.state.transaction.database;
             let new_budget = || database.budget(database.limits.statement_bytes);
             let texts = [&report.detail, &report.hint].into_iter().flatten();
             let bytes = NOTICE_BYTES + report.message.len() + texts.map(String::len).sum::<usize>();

@@ -295,9 +295,9 @@ impl Context {
             _ => {}
         }
         let parameters = self.frame.parameters.clone();
-        self.routines.variables = plan.variables.clone().map(|it| (it, parameters));
+        self.variables = plan.variables.clone().map(|it| (it, parameters));
         let tag = self.utility(statement).await;
-        self.routines.variables = None;
+        self.variables = None;
         let tag = tag?;
         Ok(tag.strip_prefix("SELECT ").and_then(|count| count.parse().ok()).unwrap_or(0))
     }

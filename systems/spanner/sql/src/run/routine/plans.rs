@@ -11,7 +11,7 @@ use crate::bind::{Binder, BoundStatement, Variables};
 use crate::catalog::{Declared, Namespace, RowType};
 use crate::logical::{Field, Footprint, JoinTree, LogicalPlan, Query, Typed, Work};
 use crate::plan::{PhysicalPlan, plan};
-use crate::run::Context;
+use crate::run::SessionState;
 use crate::sync::lock;
 
 pub struct NestedPlan {
@@ -37,7 +37,7 @@ pub struct NestedPlan {
     pub advances_sequence: bool,
 }
 
-impl Context {
+impl SessionState {
     /// Returns a current plan of a fragment.
     pub(super) fn fragment_plan(
         &mut self,

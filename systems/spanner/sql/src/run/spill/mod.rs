@@ -26,6 +26,7 @@ pub use stream::Stream;
 use spanner_values::{Result, Row, Value};
 
 use super::Context;
+use crate::run::SessionState;
 use crate::store::{Disk, Transaction};
 
 /// A step never spills less than these parts of the memory of a statement and of a node: 16 MiB by
@@ -47,6 +48,14 @@ impl Context {
         held > self.step_bytes() && self.lacks_memory(held)
     }
 
+    fn lacks_memory(&self, held: usize) -> bool {
+        let half = self.transaction.database.limits.statement_bytes / 2;
+        (held > half.min(self.work_bytes()) || self.frame.budget.is_tight())
+            && self.has_temporary_files()
+    }
+}
+
+impl SessionState {
     /// Returns the memory that a step may always use.
     #[inline]
     pub fn step_bytes(&self) -> usize {
@@ -77,12 +86,6 @@ impl Context {
     pub(super) fn disk(&self) -> Disk<'_> {
         let limit = self.settings.temporary_bytes();
         Disk { transaction: &self.transaction, block_bytes: self.block_bytes(), limit }
-    }
-
-    fn lacks_memory(&self, held: usize) -> bool {
-        let half = self.transaction.database.limits.statement_bytes / 2;
-        (held > half.min(self.work_bytes()) || self.frame.budget.is_tight())
-            && self.has_temporary_files()
     }
 
     /// Returns the memory above which a step spills although its statement has room.
