@@ -14,8 +14,10 @@ pub struct Progress {
 
 impl Progress {
     pub fn begin(
-        (database, session): (&Database, SessionNumber),
-        (table, index): (u32, u32),
+        database: &Database,
+        session: SessionNumber,
+        table: u32,
+        index: u32,
         is_concurrent: bool,
     ) -> Progress {
         let phase = BuildPhase::Scanning;

@@ -48,10 +48,10 @@ impl Binder<'_> {
                 self.within(|binder| {
                     let mut items = vec![binder.read_destination(&to, &alias, Some(lock))?];
                     items.extend(binder.tables(from)?);
-                    let terms =
-                        [to.terms.clone(), binder.filter(filter.as_ref(), "WHERE")?].concat();
+                    let predicates =
+                        [to.predicates.clone(), binder.filter(filter.as_ref(), "WHERE")?].concat();
                     let (action, fields) = binder.update_or_delete((&to, &rules), change)?;
-                    Ok((binder.wide_rows(items, terms), action, fields))
+                    Ok((binder.wide_rows(items, predicates), action, fields))
                 })?
             }
             ChangeKind::Merge(merge) => {
@@ -252,11 +252,12 @@ impl Binder<'_> {
         let table = &rules.table;
         let keys = conflict.keys.iter().map(|it| Ok(self.expr(&it.expr)?.expr));
         let mut keys = keys.collect::<Result<Vec<_>>>()?;
-        let mut terms = self.filter(conflict.predicate.as_ref(), "WHERE")?;
-        keys.iter_mut().chain(&mut terms).for_each(without_user_types);
-        let known = Vec::from_iter(terms.iter().flat_map(conjuncts));
-        let has_parameter =
-            terms.iter().any(|term| term.contains(&mut |it| matches!(it, Expr::Parameter(_))));
+        let mut predicates = self.filter(conflict.predicate.as_ref(), "WHERE")?;
+        keys.iter_mut().chain(&mut predicates).for_each(without_user_types);
+        let known = Vec::from_iter(predicates.iter().flat_map(conjuncts));
+        let has_parameter = predicates
+            .iter()
+            .any(|predicate| predicate.contains(&mut |it| matches!(it, Expr::Parameter(_))));
         self.needs_literals |= has_parameter;
         let has_keys = |index: &IndexRule| {
             index.keys.iter().all(|it| keys.contains(it))
@@ -276,7 +277,7 @@ impl Binder<'_> {
                 arbiters.possible.insert(index.oid, predicate.clone());
             }
         }
-        arbiters.terms = terms;
+        arbiters.predicates = predicates;
         match &conflict.constraint {
             _ if !arbiters.certain.is_empty() || !arbiters.possible.is_empty() => Ok(arbiters),
             Some(name) if table.has_constraint(name) => {

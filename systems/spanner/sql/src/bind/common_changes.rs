@@ -27,7 +27,7 @@ impl Binder<'_> {
         rename(&mut fields, alias)?;
         let slot = self.slot();
         self.changes.all.push(CommonChange { slot, change, is_read: false });
-        let query = Query::Given(slot);
+        let query = Query::Slot(slot);
         let name = alias.name.clone();
         Ok(CommonTable { name, fields, query, is_correlated: false, references: 0, height: 0 })
     }

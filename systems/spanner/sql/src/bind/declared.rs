@@ -12,7 +12,7 @@ use spanner_values::{Columns, Expr, Function, Identity, Type};
 
 use super::Binder;
 use crate::catalog::{
-    Column, Declared, Element, Relation, RowType, SUPERUSER, View, is_collatable,
+    Column, Declared, Element, Relation, RowType, SUPERUSER, TypeOid, View, is_collatable,
 };
 use crate::logical::Typed;
 
@@ -32,9 +32,9 @@ impl Typed {
         Typed { declared, ..self }
     }
 
-    /// Returns the declared type of the elements of an array, whose own OID follows that.
+    /// Returns the declared type of the elements of an array.
     pub fn declared_element(&self) -> Option<u32> {
-        self.declared.filter(|oid| !oid.is_multiple_of(2)).map(|oid| oid - 1)
+        TypeOid(self.declared?).element()
     }
 }
 
@@ -72,8 +72,11 @@ impl Binder<'_> {
         let (Some(declared), true) = (value.declared, value.ty.scalar().is_record()) else {
             return value.ty;
         };
-        let mut identity =
-            Identity { oid: declared & !1, modifiers: Vec::new(), field_oids: Vec::new() };
+        let mut identity = Identity {
+            oid: TypeOid(declared).scalar(),
+            modifiers: Vec::new(),
+            field_oids: Vec::new(),
+        };
         if let Some(relation) = self.catalog.relation_of_type(declared) {
             let columns = self.declared_columns(relation);
             if columns.iter().any(|it| it.domain.is_some()) {
@@ -143,7 +146,7 @@ pub(super) fn common_declared<'t>(all: impl IntoIterator<Item = &'t Typed> + Clo
 
 /// Returns the declared type of an array of values with one.
 pub(super) fn declared_array(element: Option<u32>) -> Option<u32> {
-    element.map(|oid| oid | 1)
+    element.map(|oid| TypeOid(oid).array())
 }
 
 /// Returns the declared type of the result of a built-in function, if that is polymorphic.

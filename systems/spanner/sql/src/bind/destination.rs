@@ -18,7 +18,7 @@ pub struct Destination {
     pub table: Arc<Table>,
     pub is_only: bool,
     /// The conditions of the views.
-    pub terms: Vec<Expr>,
+    pub predicates: Vec<Expr>,
     /// The same for each view, from the innermost.
     conditions: Vec<ViewCondition>,
     /// The outermost view, with its fields.
@@ -28,7 +28,7 @@ pub struct Destination {
 /// The WHERE of one view.
 struct ViewCondition {
     view: String,
-    terms: Vec<Expr>,
+    predicates: Vec<Expr>,
     /// Whether a CHECK OPTION applies it to new rows.
     is_checked: bool,
 }
@@ -45,7 +45,7 @@ impl Binder<'_> {
             return Ok(Destination {
                 table,
                 is_only: name.is_only,
-                terms: Vec::new(),
+                predicates: Vec::new(),
                 conditions: Vec::new(),
                 view: None,
             });
@@ -122,13 +122,17 @@ impl Binder<'_> {
                 for field in &mut fields {
                     field.value = binder.settle(field.value.clone())?;
                 }
-                let terms = binder.filter(select.filter.as_ref(), "WHERE")?;
-                inner.terms.extend(terms.iter().cloned());
+                let predicates = binder.filter(select.filter.as_ref(), "WHERE")?;
+                inner.predicates.extend(predicates.iter().cloned());
                 if view.check_option == Some(CheckOption::Cascaded) {
                     inner.conditions.iter_mut().for_each(|it| it.is_checked = true);
                 }
                 let is_checked = view.check_option.is_some();
-                inner.conditions.push(ViewCondition { view: view.name.clone(), terms, is_checked });
+                inner.conditions.push(ViewCondition {
+                    view: view.name.clone(),
+                    predicates,
+                    is_checked,
+                });
                 Ok((inner, fields))
             })
         });
@@ -155,7 +159,7 @@ impl Destination {
     /// Returns the views whose conditions a new row must pass, with those.
     pub fn checks(&self) -> Vec<(String, Vec<Expr>)> {
         let checked = self.conditions.iter().filter(|it| it.is_checked);
-        checked.map(|it| (it.view.clone(), it.terms.clone())).collect()
+        checked.map(|it| (it.view.clone(), it.predicates.clone())).collect()
     }
 
     pub fn is_view(&self) -> bool {

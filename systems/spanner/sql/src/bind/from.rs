@@ -10,7 +10,7 @@ use super::declared::declared_in;
 use super::variables::record_field;
 use super::{Binder, Captured};
 use crate::catalog::{
-    Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, View,
+    Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, TypeOid, View,
     is_polymorphic, privilege, row_type_oid,
 };
 use crate::logical::{
@@ -108,7 +108,7 @@ impl Binder<'_> {
     ) -> Result<FromItem> {
         let width = fields.len();
         let columns = self.add_fields(alias, numbered(fields), width)?;
-        // A rule may copy the item, but only a SELECT is planned anew for each copy.
+        // A rewrite rule may copy the item, but only a SELECT is planned anew for each copy.
         let query = match query {
             Query::Select(_) | Query::Common(_) => query,
             _ => self.add_common(query, None),
@@ -117,8 +117,8 @@ impl Binder<'_> {
     }
 
     /// Returns the wide rows of the current query.
-    pub(super) fn wide_rows(&mut self, items: Vec<FromItem>, terms: Vec<Expr>) -> Query {
-        Query::Rows(FromClause::new(items, terms, self.level().used.clone()))
+    pub(super) fn wide_rows(&mut self, items: Vec<FromItem>, predicates: Vec<Expr>) -> Query {
+        Query::WideRows(FromClause::new(items, predicates, self.level().used.clone()))
     }
 
     pub(super) fn item(&mut self, item: &ast::From) -> Result<FromItem> {
@@ -204,8 +204,7 @@ impl Binder<'_> {
                 return Err(Error::unsupported("this type in a list of column definitions"));
             } else if let ast::DataType::User(user) = ty {
                 self.has_user_types = true;
-                // The OID of an array follows the even one of its elements.
-                self.note_name(&user.name, oid & !1, false);
+                self.note_name(&user.name, TypeOid(oid).scalar(), false);
             }
             let column = Column::new(name, declared.ty, modifier.max(declared.modifier));
             columns.push(Column { domain: declared.domain, ..column });
@@ -462,15 +461,15 @@ impl Binder<'_> {
         let middle = self.level().fields.len();
         let right = self.deeper(|it| it.item(&pair[1]))?;
         let fields = &self.level().fields;
-        let terms = match condition {
+        let predicates = match condition {
             JoinCondition::On(expr) => {
                 // The condition sees only the two sides.
                 let tables: Vec<_> = self.level().tables.drain(..first_table).collect();
                 let fields: Vec<_> = self.level().fields.drain(..first_field).collect();
-                let terms = self.filter(Some(expr), "JOIN conditions")?;
+                let predicates = self.filter(Some(expr), "JOIN conditions")?;
                 self.level().tables.splice(..0, tables);
                 self.level().fields.splice(..0, fields);
-                terms
+                predicates
             }
             JoinCondition::Using(names) => self.merge(kind, names, first_field, middle)?,
             JoinCondition::Natural(keyword, end) => {
@@ -483,10 +482,10 @@ impl Binder<'_> {
             }
         };
         Ok(match kind {
-            JoinKind::Inner => left.inner_join(right, terms),
-            JoinKind::Left => left.left_join(right, terms),
-            JoinKind::Right => right.left_join(left, terms),
-            JoinKind::Full => left.full_join(right, terms),
+            JoinKind::Inner => left.inner_join(right, predicates),
+            JoinKind::Left => left.left_join(right, predicates),
+            JoinKind::Right => right.left_join(left, predicates),
+            JoinKind::Full => left.full_join(right, predicates),
         })
     }
 
@@ -500,7 +499,7 @@ impl Binder<'_> {
     ) -> Result<Vec<Expr>> {
         let (mut right, mut left) =
             (self.level().fields.split_off(middle), self.level().fields.split_off(start));
-        let (mut terms, depth) = (Vec::new(), self.levels.len() - 1);
+        let (mut predicates, depth) = (Vec::new(), self.levels.len() - 1);
         for name in names {
             let mut take = |fields: &mut Vec<Field>, side| {
                 let mut found = fields.extract_if(.., |it| it.name == *name);
@@ -517,7 +516,7 @@ impl Binder<'_> {
                 }
             };
             let (a, b) = (take(&mut left, "left")?, take(&mut right, "right")?);
-            terms.push(self.compare(Comparison::Equal, a.value.clone(), b.value.clone())?);
+            predicates.push(self.compare(Comparison::Equal, a.value.clone(), b.value.clone())?);
             let (mut both, common) = self.unify(vec![a.value, b.value], "JOIN/USING")?;
             let collation = match kind {
                 JoinKind::Full => a.collation.max(b.collation),
@@ -532,7 +531,7 @@ impl Binder<'_> {
             self.level().fields.push(Field::new(name, Typed { expr, ..common }).derived(collation));
         }
         self.level().fields.extend(left.into_iter().chain(right));
-        Ok(terms)
+        Ok(predicates)
     }
 }
 

@@ -23,7 +23,7 @@ impl Binder<'_> {
         if self.level().tables.iter().filter(|it| it.0 == alias.name).count() > 1 {
             fail!(DUPLICATE_ALIAS, "name \"{}\" specified more than once", alias.name);
         }
-        let terms = self.filter(Some(&merge.condition), "JOIN conditions")?;
+        let predicates = self.filter(Some(&merge.condition), "JOIN conditions")?;
         let mut clauses = Vec::new();
         for clause in &merge.clauses {
             clauses.push(if clause.is_matched {
@@ -32,8 +32,8 @@ impl Binder<'_> {
                 self.without_target(|it| it.merge_clause((to, rules), clause))?
             });
         }
-        let rows = self.wide_rows(vec![source.left_join(target, terms.clone())], Vec::new());
-        Ok((rows, Action::Merge(Merge { terms, clauses })))
+        let rows = self.wide_rows(vec![source.left_join(target, predicates.clone())], Vec::new());
+        Ok((rows, Action::Merge(Merge { predicates, clauses })))
     }
 
     fn merge_clause(
@@ -41,7 +41,7 @@ impl Binder<'_> {
         (to, rules): (&Destination, &Rules),
         clause: &ast::MergeClause,
     ) -> Result<MergeClause> {
-        let terms = self.filter(clause.condition.as_ref(), "MERGE WHEN conditions")?;
+        let predicates = self.filter(clause.condition.as_ref(), "MERGE WHEN conditions")?;
         let action = match &clause.action {
             MergeAction::Nothing => None,
             MergeAction::Delete => Some(Action::Delete),
@@ -57,7 +57,7 @@ impl Binder<'_> {
                 Some(Action::Insert(row, None))
             }
         };
-        Ok(MergeClause { is_matched: clause.is_matched, terms, action })
+        Ok(MergeClause { is_matched: clause.is_matched, predicates, action })
     }
 
     /// Binds something that does not see the first table.

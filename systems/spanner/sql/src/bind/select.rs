@@ -26,13 +26,13 @@ impl Binder<'_> {
     ) -> Result<Bound> {
         let first_guess = self.guesses.len();
         let early_filter = if self.has_released_order { select.filter.as_ref() } else { None };
-        let mut terms = self.filter(early_filter, "WHERE")?;
+        let mut predicates = self.filter(early_filter, "WHERE")?;
         from.extend(self.grouped_sets(select)?);
         self.level().clause = None;
         self.define_windows(&select.windows)?;
         self.level().sets = Some(Vec::new());
         let fields = self.items(&select.items)?;
-        let having = self.conditions(select, &mut terms)?;
+        let having = self.conditions(select, &mut predicates)?;
         let mut outputs: Vec<Expr> = fields.iter().map(|it| it.value.expr.clone()).collect();
         let mut order = Vec::new();
         for key in &query.order {
@@ -51,7 +51,7 @@ impl Binder<'_> {
         self.apply_guesses(first_of_distinct);
         if grouping.as_ref().is_some_and(|it| it.keys.is_empty() && it.aggregates.is_empty()) {
             // The one group is the same for any rows, so PostgreSQL reads none.
-            terms = vec![Expr::Constant(false.into(), Type::Bool)];
+            predicates = vec![Expr::Constant(false.into(), Type::Bool)];
         }
         if !sets.is_empty() && select.distinct.as_ref().is_some_and(|on| !on.is_empty()) {
             fail!(UNSUPPORTED, "set-returning functions are not supported with DISTINCT ON");
@@ -73,7 +73,7 @@ impl Binder<'_> {
         let (limit, offset) = self.counts(query)?;
         self.apply_guesses(first_guess);
         let select = Select {
-            from: FromClause::new(from, terms, used),
+            from: FromClause::new(from, predicates, used),
             grouping,
             windows,
             sets,
@@ -89,10 +89,14 @@ impl Binder<'_> {
     }
 
     /// Binds WHERE and HAVING, which allow neither windows nor calls that return rows.
-    fn conditions(&mut self, select: &ast::Select, terms: &mut Vec<Expr>) -> Result<Option<Expr>> {
+    fn conditions(
+        &mut self,
+        select: &ast::Select,
+        predicates: &mut Vec<Expr>,
+    ) -> Result<Option<Expr>> {
         let sets = self.level().sets.take();
         if !self.has_released_order {
-            *terms = self.filter(select.filter.as_ref(), "WHERE")?;
+            *predicates = self.filter(select.filter.as_ref(), "WHERE")?;
         }
         self.level().clause = None;
         let having = select.having.as_ref().map(|it| self.condition(it, "HAVING")).transpose()?;

@@ -171,7 +171,7 @@ impl Binder<'_> {
         let slot = self.slot();
         self.variables.as_mut()?.table_slots.push((slot, place));
         let fields = (0..row.fields.len()).map(|place| field(0, &row, place)).collect();
-        Some(self.leaf(alias, fields, Query::Given(slot), Vec::new()))
+        Some(self.leaf(alias, fields, Query::Slot(slot), Vec::new()))
     }
 }
 

@@ -10,7 +10,7 @@ use spanner_values::{
 
 use super::layout::{self, SystemTable};
 use crate::catalog::{
-    Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, TRIGGER_TYPE, row_type_oid,
+    Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, TRIGGER_TYPE, TypeOid, row_type_oid,
 };
 
 /// The only built-in function with a known signature. Rails finds the types of arrays by it.
@@ -70,16 +70,15 @@ impl Names for Namespace {
                 Some(ARRAY_INPUT.into())
             }
             (Type::Regtype, _) if oid == TRIGGER_TYPE => Some("trigger".into()),
-            (Type::Regtype, Some(Class::Type(_))) => self.name_of(oid),
             (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
             (Type::Regtype, _) if let Some(table) = layout::with_row_type(oid) => {
-                Some(self.visible_name(table) + if oid.is_multiple_of(2) { "" } else { "[]" })
+                Some(TypeOid(oid).name(self.visible_name(table)))
             }
             (Type::Regtype, _)
-                if let Some(element) = self.catalog.object(oid - 1)
-                    && matches!(element.class(), Class::Type(_)) =>
+                if let Some(scalar) = self.catalog.object(TypeOid(oid).scalar())
+                    && matches!(scalar.class(), Class::Type(_)) =>
             {
-                Some(self.name_of(oid - 1)? + "[]")
+                Some(TypeOid(oid).name(self.name_of(scalar.oid)?))
             }
             (Type::Regtype, _) if let Some(name) = self.citext_name(oid) => Some(name),
             (Type::Regtype, _) => Type::from_oid(oid).map(|ty| self.built_in_name(ty)),
@@ -192,7 +191,7 @@ impl Namespace {
                 name.name = element.into();
                 let found = self.find_type(&name).ok();
                 let of_rows = || self.find_row_type(&name).ok().map(|it| row_type_oid(it.oid()));
-                found.map(|it| it.oid).or_else(of_rows).map(|oid| oid + 1).ok_or(error)
+                found.map(|it| it.oid).or_else(of_rows).map(|oid| TypeOid(oid).array()).ok_or(error)
             }
         }
     }

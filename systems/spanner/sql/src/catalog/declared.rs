@@ -5,6 +5,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::{DataType, Name};
 use spanner_values::{Columns, Error, Origin, Result, RoutineCall, Shape, Type, code, error, fail};
 
+use super::TypeOid;
 use super::derivation::Derivation;
 use super::namespace::Namespace;
 use super::relation::{Column, Relation, type_with_oid};
@@ -136,7 +137,7 @@ impl Catalog {
             return Declared::of_rows(oid, relation.columns());
         } else if let Some(domain) = self.object(oid).and_then(|it| it.domain()) {
             return Ok(Declared { domain: Some(oid), ..Declared::of_column(&domain.base) });
-        } else if let Some(domain) = self.object(oid & !1).and_then(|it| it.domain())
+        } else if let Some(domain) = self.object(TypeOid(oid).scalar()).and_then(|it| it.domain())
             && let Some(ty) = domain.base.ty().array()
         {
             return Ok(Declared { ty, domain: Some(oid), ..Declared::of_column(&domain.base) });
@@ -145,7 +146,7 @@ impl Catalog {
             _ if oid == TRIGGER_TYPE => (Some(Type::Record), None),
             (Some(Type::Any), Some(element)) => return self.declared_element(element),
             (Some(Type::Array(Type::Any)), Some(Element { ty, declared })) => {
-                (ty.array(), declared.map(|oid| oid | 1))
+                (ty.array(), declared.map(|oid| TypeOid(oid).array()))
             }
             (found, _) => (found, None),
         };
@@ -168,8 +169,7 @@ impl Catalog {
 
     /// Returns the type with an OID that is not that of a domain or a relation.
     pub fn value_type(&self, oid: u32) -> Result<Option<Type>> {
-        // The OID of an array follows the even one of its elements.
-        let element = oid & !1;
+        let element = TypeOid(oid).scalar();
         let Some(composite) = self.object(element).and_then(|it| it.composite()) else {
             return Ok(type_with_oid(oid));
         };
@@ -219,7 +219,7 @@ impl Namespace {
             }
             DataType::User(user) => match (self.find_type(&user.name), user.is_array) {
                 (Ok(found), false) => Ok((found.oid, -1)),
-                (Ok(found), true) if found.has_arrays() => Ok((found.oid + 1, -1)),
+                (Ok(found), true) if found.has_arrays() => Ok((TypeOid(found.oid).array(), -1)),
                 (Err(error), _) if error.code != code::UNSUPPORTED => Err(error),
                 (Err(_), false) => Ok((self.find_row_type(&user.name)?.oid(), -1)),
                 (_, true) => Err(Error::unsupported("an array of this type")),

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use spanner_values::{Row, Type, Value};
 
-use crate::catalog::{Column, INFORMATION_SCHEMA, PG_CATALOG, Properties, SUPERUSER};
+use crate::catalog::{Column, INFORMATION_SCHEMA, PG_CATALOG, Properties, SUPERUSER, TypeOid};
 
 /// The OIDs of the tables by which `pg_depend` and `pg_description` name a kind of object.
 pub mod class {
@@ -61,7 +61,7 @@ pub fn with_oid(oid: u32) -> Option<&'static SystemTable> {
 
 /// Returns the table whose rows, or arrays of them, have a type.
 pub fn with_row_type(oid: u32) -> Option<&'static SystemTable> {
-    TABLES.iter().find(|table| crate::catalog::row_type_oid(table.oid) == oid & !1)
+    TABLES.iter().find(|table| crate::catalog::row_type_oid(table.oid) == TypeOid(oid).scalar())
 }
 
 impl PartialEq for SystemTable {

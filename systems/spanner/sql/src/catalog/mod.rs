@@ -22,6 +22,7 @@ mod routine;
 mod row_types;
 mod signatures;
 mod stored;
+mod type_oid;
 mod version_1;
 
 pub use aliases::procedure;
@@ -40,3 +41,4 @@ pub use rights::*;
 pub use routine::*;
 pub use row_types::row_type_oid;
 pub use stored::*;
+pub use type_oid::TypeOid;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use spanner_values::{Result, Type, error, fail};
 
+use super::TypeOid;
 use super::format::is_default;
 use super::partition::{Partition, Partitioning};
 use super::rights::{Properties, Securable};
@@ -485,9 +486,9 @@ impl Column {
         !self.is_dropped && (has_domain || ty.element().unwrap_or(ty).oid() == oid)
     }
 
-    /// Returns the domain of its elements, whose arrays have the next OID.
+    /// Returns the domain of its elements.
     pub fn element_domain(&self) -> Option<u32> {
-        self.domain.filter(|oid| !oid.is_multiple_of(2)).map(|oid| oid - 1)
+        TypeOid(self.domain?).element()
     }
 
     pub fn ty(&self) -> Type {
@@ -537,8 +538,8 @@ impl Index {
 pub fn type_with_oid(oid: u32) -> Option<Type> {
     match oid {
         ..FIRST_OID => Type::from_oid(oid),
-        _ if oid.is_multiple_of(2) => Some(Type::Enum(oid)),
-        _ => Type::Enum(oid - 1).array(),
+        _ if let Some(element) = TypeOid(oid).element() => Type::Enum(element).array(),
+        _ => Some(Type::Enum(oid)),
     }
 }
 

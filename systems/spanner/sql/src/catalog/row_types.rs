@@ -1,11 +1,11 @@
 //! The types of the rows of tables and views. Their OIDs follow from those of the relations.
 
+use super::TypeOid;
 use super::namespace::Namespace;
 use super::relation::Relation;
 use super::stored::Catalog;
 
-/// It is even, like the OID of every type whose arrays have the next one. It leaves room for 500
-/// million relations below the other derived OIDs.
+/// It leaves room for 500 million relations below the other derived OIDs.
 const FIRST_ROW_TYPE: u32 = 1_000_000_000;
 
 /// Returns the OID of the type of a relation's rows.
@@ -39,6 +39,6 @@ impl Namespace {
         if spanner_syntax::is_built_in_type(own) {
             name = self.catalog.qualified_name(relation)?;
         }
-        Some(if oid.is_multiple_of(2) { name } else { name + "[]" })
+        Some(TypeOid(oid).name(name))
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::{Name, ParameterMode, Signature};
 use spanner_values::{Result, Type, fail, is_in_postgres, overloads, quote_name};
 
+use super::TypeOid;
 use super::namespace::Namespace;
 use super::object::Object;
 use super::relation::{FIRST_OID, type_with_oid};
@@ -102,7 +103,7 @@ impl Namespace {
             _ if oid == TRIGGER_TYPE => Some("trigger".into()),
             Some(Type::Array(Type::Any)) => Some("anyarray".into()),
             Some(ty) if oid < FIRST_OID => Some(self.built_in_name(ty)),
-            _ => self.name_of(oid).or_else(|| Some(self.name_of(oid - 1)? + "[]")),
+            _ => self.name_of(oid).or_else(|| Some(self.name_of(TypeOid(oid).element()?)? + "[]")),
         };
         name.unwrap_or_else(|| "???".into())
     }

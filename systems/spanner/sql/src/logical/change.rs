@@ -37,14 +37,14 @@ pub enum Action {
 #[derive(Clone)]
 pub struct Merge {
     /// The condition of ON.
-    pub terms: Vec<Expr>,
+    pub predicates: Vec<Expr>,
     pub clauses: Vec<MergeClause>,
 }
 
 #[derive(Clone)]
 pub struct MergeClause {
     pub is_matched: bool,
-    pub terms: Vec<Expr>,
+    pub predicates: Vec<Expr>,
     /// It is `None` for DO NOTHING.
     pub action: Option<Action>,
 }
@@ -62,10 +62,10 @@ pub struct Conflict {
 pub struct Arbiters {
     /// The OIDs of those that count in every execution.
     pub certain: Vec<u32>,
-    /// The predicates of further ones by their OIDs. Each counts if `terms` imply it.
+    /// The conditions of partial ones by their OIDs. Each counts if `predicates` imply it.
     pub possible: BTreeMap<u32, Expr>,
     /// The WHERE of the target, which may have parameters.
-    pub terms: Vec<Expr>,
+    pub predicates: Vec<Expr>,
 }
 
 /// A change in WITH. Its readers find the rows of RETURNING in a slot.

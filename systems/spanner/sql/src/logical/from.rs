@@ -16,7 +16,7 @@ pub struct FromClause {
     pub tree: JoinTree,
     /// For each column of the wide row, whether an expression reads it.
     pub used: Vec<bool>,
-    /// The locks on its rows. A rule adds them.
+    /// The locks on its rows. A rewrite rule adds them.
     pub locking: Option<Locking>,
 }
 
@@ -36,7 +36,7 @@ pub struct FromItem {
     pub captures: Vec<Capture>,
     /// If it is the right side of a left join with the items before it, the predicates of ON.
     pub on: Option<Vec<Expr>>,
-    /// The predicates that read only its own columns. A rule moves them here.
+    /// The predicates that read only its own columns. A rewrite rule moves them here.
     pub predicates: Vec<Expr>,
 }
 

@@ -1,37 +1,37 @@
-//! Proves that the terms of a statement imply the predicate of an index.
+//! Proves that the predicates of a statement imply that of an index.
 
 use spanner_values::{Comparison, Expr, Type, Value};
 
 use super::predicates::conjuncts;
 
-/// Returns whether a condition is true for each row that passes all terms. It may miss a proof.
-pub fn is_implied(needed: &Expr, terms: &[&Expr]) -> bool {
+/// Returns whether each row that passes all predicates passes a condition. It may miss a proof.
+pub fn is_implied(needed: &Expr, predicates: &[&Expr]) -> bool {
     let holds = match needed {
-        _ if terms.contains(&needed) => true,
-        Expr::And(all) => return all.iter().all(|it| is_implied(it, terms)),
-        Expr::Or(arms) => arms.iter().any(|it| is_implied(it, terms)),
+        _ if predicates.contains(&needed) => true,
+        Expr::And(all) => return all.iter().all(|it| is_implied(it, predicates)),
+        Expr::Or(arms) => arms.iter().any(|it| is_implied(it, predicates)),
         _ => false,
     };
-    holds || terms.iter().any(|term| implies(term, needed))
+    holds || predicates.iter().any(|it| implies(it, needed))
 }
 
-fn implies(term: &Expr, needed: &Expr) -> bool {
-    if let Expr::Or(arms) = term {
+fn implies(predicate: &Expr, needed: &Expr) -> bool {
+    if let Expr::Or(arms) = predicate {
         return arms.iter().all(|arm| is_implied(needed, &conjuncts(arm)));
     } else if let Expr::Not(inner) = needed
         && let Expr::IsNull(tested) = &**inner
     {
-        return is_strict_in(term, tested);
+        return is_strict_in(predicate, tested);
     }
-    let (Some((subject, given)), Some((other, wanted))) = (cases(term), cases(needed)) else {
+    let (Some((subject, given)), Some((other, wanted))) = (cases(predicate), cases(needed)) else {
         return false;
     };
     subject == other && given.iter().all(|own| wanted.iter().any(|it| is_within(*own, *it)))
 }
 
-/// Returns whether a term is never true if one of its operands is NULL.
-fn is_strict_in(term: &Expr, operand: &Expr) -> bool {
-    let operands = match term {
+/// Returns whether a predicate is never true if one of its operands is NULL.
+fn is_strict_in(predicate: &Expr, operand: &Expr) -> bool {
+    let operands = match predicate {
         Expr::Compare(_, pair) => &pair[..],
         Expr::Any(_, _, pair) => &pair[..1],
         Expr::Call(like, pair) if like.name == "~~" && like.arguments[0] == Type::Text => pair,
@@ -43,9 +43,9 @@ fn is_strict_in(term: &Expr, operand: &Expr) -> bool {
 /// A comparison with a constant.
 type Case<'a> = (Comparison, &'a Value);
 
-/// Returns an expression and some cases, if a term says that one of them holds for it.
-fn cases(term: &Expr) -> Option<(&Expr, Vec<Case<'_>>)> {
-    let (subject, cases) = match (term, term.arguments()) {
+/// Returns an expression and some cases, if a predicate says that one of them holds for it.
+fn cases(predicate: &Expr) -> Option<(&Expr, Vec<Case<'_>>)> {
+    let (subject, cases) = match (predicate, predicate.arguments()) {
         (Expr::Compare(how, _), [subject, Expr::Constant(value, _)]) => {
             (subject, vec![(*how, value)])
         }

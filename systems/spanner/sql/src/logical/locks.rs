@@ -44,9 +44,9 @@ pub struct LockedTable {
 /// The conditions of a FROM clause, over one of its wide rows.
 #[derive(Clone)]
 pub enum Conditions {
-    /// All parts and all terms must hold.
+    /// All parts and all predicates must hold.
     Inner(Vec<Conditions>, Vec<Expr>),
-    /// Unless the terms of a left join hold, these columns of its right side become NULL.
+    /// Unless the predicates of a left join hold, these columns of its right side become NULL.
     Left(Vec<Expr>, Range<usize>),
 }
 

@@ -40,7 +40,7 @@ pub struct LogicalPlan {
     pub common: Vec<CommonQuery>,
 }
 
-/// The things that a statement uses and does, apart from computing rows.
+/// The relations that a statement uses, and its effects apart from computing rows.
 #[derive(Default)]
 pub struct Footprint {
     pub relations: Vec<Relation>,
@@ -69,7 +69,7 @@ pub enum Work<Rows> {
 pub enum Query {
     Select(Box<Select>),
     /// The wide rows of a FROM clause, which a change reads.
-    Rows(FromClause),
+    WideRows(FromClause),
     Values(Vec<Vec<Expr>>),
     /// The rows that calls return side by side, and their number if wanted.
     Functions {
@@ -96,7 +96,7 @@ pub enum Query {
     /// The common query with this number.
     Common(usize),
     /// The rows that a change in WITH or a trigger puts into this slot.
-    Given(usize),
+    Slot(usize),
     /// A whole query, and the changes in its WITH.
     WithChanges(Box<Query>, Vec<CommonChange<Query>>),
     Explain(Box<Work<Query>>, ExplainOptions),
@@ -123,7 +123,7 @@ pub struct Subquery {
     /// For IN, each output in the type of the comparison, and the slots of the values before IN.
     pub compared: Vec<Expr>,
     pub compared_slots: Vec<usize>,
-    /// For IN, the rows whose outputs equal those values. A rule adds it.
+    /// For IN, the rows whose outputs equal those values. A rewrite rule adds it.
     pub search: Option<FromClause>,
 }
 

@@ -5,37 +5,37 @@ use std::ops::Range;
 
 use spanner_values::{Comparison, Expr, Volatility};
 
-/// The most terms of an arm that are sought in the other arms of an OR.
-const MAX_COMMON_TERMS: usize = 64;
+/// The most predicates of an arm that are sought in the other arms of an OR.
+const MAX_COMMON_PREDICATES: usize = 64;
 
-/// The most arms of an OR from which the terms of single tables are derived.
+/// The most arms of an OR from which the predicates of single tables are derived.
 const MAX_IMPLYING_ARMS: usize = 16;
 
 /// The most equalities of columns from which further ones are derived. They imply at most 120.
 const MAX_IMPLYING_EQUALITIES: usize = 16;
 
-/// Returns the terms of a conjunction. A term that all arms of an OR have becomes one of them.
-pub fn simplify(terms: Vec<Expr>) -> Vec<Expr> {
-    terms.into_iter().flat_map(Expr::into_terms).flat_map(factor).collect()
+/// Returns the predicates of a conjunction. They include those that all arms of an OR have.
+pub fn simplify(predicates: Vec<Expr>) -> Vec<Expr> {
+    predicates.into_iter().flat_map(Expr::into_terms).flat_map(factor).collect()
 }
 
-/// Returns a term on some columns that an OR over several tables implies. For `(a.x = 1 AND
+/// Returns a predicate on some columns that an OR over several tables implies. For `(a.x = 1 AND
 /// b.y = 2) OR (a.x = 3 AND b.y = 4)` and the columns of `a`, that is `a.x = 1 OR a.x = 3`.
-pub fn implied_term(term: &Expr, columns: &Range<usize>) -> Option<Expr> {
+pub fn implied_predicate(predicate: &Expr, columns: &Range<usize>) -> Option<Expr> {
     let columns = std::slice::from_ref(columns);
-    let all = arms(term);
-    if !(2..=MAX_IMPLYING_ARMS).contains(&all.len()) || is_within(term, columns) {
+    let all = arms(predicate);
+    if !(2..=MAX_IMPLYING_ARMS).contains(&all.len()) || is_within(predicate, columns) {
         return None;
     }
-    // The new term is also tested for rows that the other tables would reject.
+    // The new predicate is also tested for rows that the other tables would reject.
     let is_own = |it: &&Expr| is_within(it, columns) && !it.columns().is_empty() && !may_fail(it);
     let own_part = |arm| Expr::all_of(conjuncts(arm).into_iter().filter(is_own).cloned().collect());
     all.into_iter().map(own_part).collect::<Option<_>>().map(Expr::Or)
 }
 
-/// Returns the columns that a term equates, if it does only that.
-pub fn equal_columns(term: &Expr) -> Option<[usize; 2]> {
-    match (term, term.arguments()) {
+/// Returns the columns that a predicate equates, if it does only that.
+pub fn equal_columns(predicate: &Expr) -> Option<[usize; 2]> {
+    match (predicate, predicate.arguments()) {
         (Expr::Compare(Comparison::Equal, _), [Expr::Column(a), Expr::Column(b)]) => Some([*a, *b]),
         _ => None,
     }
@@ -43,8 +43,8 @@ pub fn equal_columns(term: &Expr) -> Option<[usize; 2]> {
 
 /// Returns the equalities that follow from those of columns: `a = c` from `a = b AND b = c`.
 /// Returns `None` if there are too many.
-pub fn implied_equalities(terms: &[Expr]) -> Option<Vec<Expr>> {
-    let pairs = Vec::from_iter(terms.iter().filter_map(equal_columns));
+pub fn implied_equalities(predicates: &[Expr]) -> Option<Vec<Expr>> {
+    let pairs = Vec::from_iter(predicates.iter().filter_map(equal_columns));
     if pairs.len() > MAX_IMPLYING_EQUALITIES {
         return None;
     }
@@ -66,7 +66,7 @@ pub fn implied_equalities(terms: &[Expr]) -> Option<Vec<Expr>> {
     Some(implied)
 }
 
-/// Returns the terms of nested ANDs, or else the expression itself.
+/// Returns the predicates of nested ANDs, or else the expression itself.
 pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
     if let Expr::And(all) = expr { all.iter().flat_map(conjuncts).collect() } else { vec![expr] }
 }
@@ -85,9 +85,9 @@ pub fn may_fail(expr: &Expr) -> bool {
     !is_safe || expr.arguments().iter().any(may_fail)
 }
 
-/// Returns whether a term has a subquery that depends on the row.
-pub fn has_row_subquery(term: &Expr) -> bool {
-    term.contains(&mut |part| matches!(part, Expr::Subquery(..)) && !part.columns().is_empty())
+/// Returns whether a predicate has a subquery that depends on the row.
+pub fn has_row_subquery(predicate: &Expr) -> bool {
+    predicate.contains(&mut |part| matches!(part, Expr::Subquery(..)) && !part.columns().is_empty())
 }
 
 /// Returns the arms of nested ORs, or else the expression itself.
@@ -129,16 +129,16 @@ pub fn bare_column(expr: &Expr) -> Option<usize> {
 }
 
 /// Rewrites `(a AND b) OR (a AND c)` as `a` and `b OR c`.
-fn factor(term: Expr) -> Vec<Expr> {
-    let all = Vec::from_iter(arms(&term).into_iter().map(conjuncts));
-    let [first, others @ ..] = &all[..] else { return vec![term] };
+fn factor(predicate: Expr) -> Vec<Expr> {
+    let all = Vec::from_iter(arms(&predicate).into_iter().map(conjuncts));
+    let [first, others @ ..] = &all[..] else { return vec![predicate] };
     if others.is_empty() {
-        return vec![term];
+        return vec![predicate];
     }
-    let mut common = Vec::from_iter(first.iter().copied().take(MAX_COMMON_TERMS));
+    let mut common = Vec::from_iter(first.iter().copied().take(MAX_COMMON_PREDICATES));
     common.retain(|it| !is_volatile(it) && others.iter().all(|arm| arm.contains(it)));
     if common.is_empty() {
-        return vec![term];
+        return vec![predicate];
     }
     let rest_of = |arm: &Vec<&Expr>| {
         Expr::all_of(arm.iter().filter(|it| !common.contains(it)).copied().cloned().collect())

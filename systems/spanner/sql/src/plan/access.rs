@@ -18,14 +18,13 @@ use crate::statistics::{ColumnStatistics, TableStatistics};
 /// A table with fewer rows may just be filling, so its statistics choose no index.
 const MIN_TRUSTED_ROWS: f64 = 1000.0;
 
-/// The greatest share of rows that an equality is assumed to keep. A query tends to seek the rare
-/// value of a column that has few.
-const MAX_EQUAL_SHARE: f64 = 0.1;
+/// The greatest assumed selectivity of an equality. Queries tend to seek a column's rare values.
+const MAX_EQUAL_SELECTIVITY: f64 = 0.1;
 
-/// The assumed shares of rows that IS NULL, one bound, and the predicate of an index keep.
-const NULL_SHARE: f64 = 0.4;
-const BOUND_SHARE: f64 = 0.25;
-const PREDICATE_SHARE: f64 = 0.5;
+/// The assumed selectivities of IS NULL, one bound, and the predicate of an index.
+const NULL_SELECTIVITY: f64 = 0.4;
+const BOUND_SELECTIVITY: f64 = 0.25;
+const PREDICATE_SELECTIVITY: f64 = 0.5;
 
 /// The rows of a whole unique key. It is below 1, so that this path beats every other.
 const POINT_ROWS: f64 = 0.4;
@@ -38,14 +37,14 @@ const ORDERED_FACTOR: f64 = 0.5;
 const MAX_ORS: usize = 4;
 const MAX_ARMS: usize = 2000;
 
-/// A read of a table. Its bounds only narrow the read: every term is tested again.
+/// A read of a table. Its bounds only narrow the read: every predicate is tested again.
 pub struct Scan {
     pub table: Arc<Table>,
     /// Its place in the wide row. The last column is the key of the row.
     pub columns: Range<usize>,
     pub used: Vec<bool>,
     pub lock: Option<RowLock>,
-    pub terms: Vec<Expr>,
+    pub predicates: Vec<Expr>,
     /// For a partitioned table it only stands for the paths of its partitions.
     pub path: Path,
     pub partitions: Option<Partitions>,
@@ -54,8 +53,8 @@ pub struct Scan {
 /// The reads of a partitioned table.
 pub struct Partitions {
     pub family: Arc<Family>,
-    /// For each member that holds rows, its path. For the others, the values that the terms allow
-    /// for the partition key, as if that were the key of an index.
+    /// For each member that holds rows, its path. For the others, the values that the predicates
+    /// allow for the partition key, as if that were the key of an index.
     pub paths: Vec<Path>,
 }
 
@@ -70,8 +69,8 @@ pub struct Path {
     pub arms: Vec<Path>,
     pub is_reversed: bool,
     pub is_ordered: bool,
-    /// The share of the table that it reads.
-    share: f64,
+    /// The fraction of the table that it reads.
+    selectivity: f64,
 }
 
 pub enum KeyValue {
@@ -93,7 +92,7 @@ pub struct StoredTable {
     pub table: Arc<Table>,
     pub columns: Range<usize>,
     pub lock: Option<RowLock>,
-    pub figures: Option<Arc<TableStatistics>>,
+    pub statistics: Option<Arc<TableStatistics>>,
     indexes: Vec<PlacedIndex>,
     /// If it is partitioned, its family and a table for each member.
     partitions: Option<(Arc<Family>, Vec<StoredTable>)>,
@@ -109,7 +108,7 @@ struct PlacedIndex {
 /// The facts by which a path is chosen.
 #[derive(Clone, Copy)]
 pub struct Wanted<'a> {
-    pub terms: &'a [&'a Expr],
+    pub predicates: &'a [&'a Expr],
     /// Whether a column of another table has a value before the read.
     pub is_known: &'a dyn Fn(usize) -> bool,
     pub order: &'a [(Expr, SortKey)],
@@ -140,7 +139,7 @@ impl Planner<'_> {
             }
         }
         StoredTable {
-            figures: self.basis.read(table.oid),
+            statistics: self.basis.read(table.oid),
             table,
             columns,
             lock,
@@ -165,11 +164,11 @@ impl Planner<'_> {
             let mut table =
                 self.with_indexes(member.table.clone(), rules, root.columns.clone(), None);
             if !member.has_layout_of_root() {
-                table.figures = None;
+                table.statistics = None;
             }
             members.push(table);
         }
-        root.figures = None;
+        root.statistics = None;
         root.partitions = Some((family, members));
         root
     }
@@ -181,12 +180,12 @@ impl StoredTable {
             let leaves = members.iter().filter(|it| !it.table.is_partitioned());
             return leaves.map(StoredTable::rows).sum::<f64>().max(1.0);
         }
-        self.figures.as_ref().map_or(ASSUMED_ROWS, |it| it.rows.max(1.0))
+        self.statistics.as_ref().map_or(ASSUMED_ROWS, |it| it.rows.max(1.0))
     }
 
     /// Returns the statistics of a column of the wide row.
     pub fn column(&self, column: usize) -> Option<ColumnStatistics> {
-        self.figures.as_ref()?.columns.get(column.checked_sub(self.columns.start)?).copied()
+        self.statistics.as_ref()?.columns.get(column.checked_sub(self.columns.start)?).copied()
     }
 
     pub fn is_unique(&self, column: usize) -> bool {
@@ -195,15 +194,15 @@ impl StoredTable {
         self.indexes.iter().any(|it| it.rule.is_unique && is_key(it))
     }
 
-    pub fn scan(&self, path: Path, terms: Vec<Expr>, used: &[bool]) -> Scan {
+    pub fn scan(&self, path: Path, predicates: Vec<Expr>, used: &[bool]) -> Scan {
         let columns = self.columns.clone();
         Scan {
             table: self.table.clone(),
             columns,
             used: used.to_vec(),
             lock: self.lock,
-            partitions: self.partition_paths(&path, &terms),
-            terms,
+            partitions: self.partition_paths(&path, &predicates),
+            predicates,
             path,
         }
     }
@@ -221,9 +220,10 @@ impl StoredTable {
         }
         let mut best = self.best_path(wanted);
         let (ors, others): (Vec<&Expr>, Vec<&Expr>) =
-            wanted.terms.iter().partition(|it| matches!(it, Expr::Or(_)));
+            wanted.predicates.iter().partition(|it| matches!(it, Expr::Or(_)));
         for or in ors.into_iter().take(MAX_ORS) {
-            if let Some(union) = self.union(or, Wanted { terms: &others, order: &[], ..wanted })
+            if let Some(union) =
+                self.union(or, Wanted { predicates: &others, order: &[], ..wanted })
                 && union.rank() < best.rank()
             {
                 best = union;
@@ -234,9 +234,9 @@ impl StoredTable {
 
     /// Returns the best path through one index.
     pub fn best_path(&self, wanted: Wanted) -> Path {
-        let mut best = Path { share: 1.0, ..Path::default() };
+        let mut best = Path { selectivity: 1.0, ..Path::default() };
         for index in &self.indexes {
-            if index.predicate.iter().all(|needed| is_implied(needed, wanted.terms)) {
+            if index.predicate.iter().all(|needed| is_implied(needed, wanted.predicates)) {
                 let path = self.through(index, wanted);
                 if path.rank() < best.rank() {
                     best = path;
@@ -246,8 +246,8 @@ impl StoredTable {
         best
     }
 
-    /// Chooses a path for each member by the terms, and by the values that the root's path seeks.
-    fn partition_paths(&self, path: &Path, terms: &[Expr]) -> Option<Partitions> {
+    /// Chooses a path for each member by the predicates, and by the values that the root seeks.
+    fn partition_paths(&self, path: &Path, predicates: &[Expr]) -> Option<Partitions> {
         let (family, members) = self.partitions.as_ref()?;
         let is_used =
             |it: &&PlacedIndex| path.index.as_ref().is_some_and(|own| Arc::ptr_eq(own, &it.rule));
@@ -262,10 +262,10 @@ impl StoredTable {
             KeyValue::Null => Expr::IsNull(key.clone().into()),
         });
         let sought = Vec::from_iter(sought);
-        let terms = Vec::from_iter(sought.iter().chain(terms));
+        let predicates = &Vec::from_iter(sought.iter().chain(predicates));
         let is_known = &|column| !self.columns.contains(&column);
-        let wanted =
-            Wanted { terms: &terms, is_known, order: &[], subqueries: &Subqueries::default() };
+        let subqueries = &Subqueries::default();
+        let wanted = Wanted { predicates, is_known, order: &[], subqueries };
         let path_of = |member: &StoredTable| match member.indexes.first() {
             Some(key) if member.table.is_partitioned() => member.through(key, wanted),
             _ => member.best_path(wanted),
@@ -276,19 +276,19 @@ impl StoredTable {
     fn union(&self, or: &Expr, wanted: Wanted) -> Option<Path> {
         let mut union = Path::default();
         for arm in arms(or) {
-            let terms = [&conjuncts(arm), wanted.terms].concat();
-            let path = self.best_path(Wanted { terms: &terms, ..wanted });
+            let predicates = [&conjuncts(arm), wanted.predicates].concat();
+            let path = self.best_path(Wanted { predicates: &predicates, ..wanted });
             if path.index.is_none() || union.arms.len() == MAX_ARMS {
                 return None;
             }
-            union.share += path.work() + 1.0 / self.trusted_rows().unwrap_or(ASSUMED_ROWS);
+            union.selectivity += path.work() + 1.0 / self.trusted_rows().unwrap_or(ASSUMED_ROWS);
             union.arms.push(path);
         }
         Some(union)
     }
 
     fn trusted_rows(&self) -> Option<f64> {
-        self.figures.as_ref().map(|it| it.rows).filter(|rows| *rows >= MIN_TRUSTED_ROWS)
+        self.statistics.as_ref().map(|it| it.rows).filter(|rows| *rows >= MIN_TRUSTED_ROWS)
     }
 
     fn through(&self, index: &PlacedIndex, wanted: Wanted) -> Path {
@@ -296,37 +296,41 @@ impl StoredTable {
             |it: &Expr| !is_volatile(it) && it.columns().into_iter().all(wanted.is_known);
         let total = self.trusted_rows().unwrap_or(ASSUMED_ROWS);
         let mut path = Path { index: Some(index.rule.clone()), ..Path::default() };
-        let mut rows = if index.predicate.is_empty() { total } else { total * PREDICATE_SHARE };
+        let mut rows =
+            if index.predicate.is_empty() { total } else { total * PREDICATE_SELECTIVITY };
         let mut elements = None;
         for key in &index.keys {
             // The values of two arrays would multiply.
-            let Some(value) = key_value(key, wanted.terms, &is_value, elements.is_none()) else {
-                let bounds = wanted.terms.iter().filter_map(|term| bound(term, key));
+            let Some(value) = key_value(key, wanted.predicates, &is_value, elements.is_none())
+            else {
+                let bounds = wanted.predicates.iter().filter_map(|it| bound(it, key));
                 let bounds = bounds.filter(|(_, value)| is_value(value));
                 path.bounds = bounds.map(|(how, value)| (how, value.clone())).collect();
-                rows *= BOUND_SHARE.powi(path.bounds.len().min(2) as i32);
+                rows *= BOUND_SELECTIVITY.powi(path.bounds.len().min(2) as i32);
                 break;
             };
-            let figures = match key {
+            let statistics = match key {
                 Expr::Column(column) if self.trusted_rows().is_some() => self.column(*column),
                 _ => None,
             };
-            let equal_share = figures.map_or(1.0 / rows.sqrt(), |it| 1.0 / it.distinct.max(1.0));
+            let equal_selectivity =
+                statistics.map_or(1.0 / rows.sqrt(), |it| 1.0 / it.distinct.max(1.0));
             rows *= match &value {
-                KeyValue::Null => figures.map_or(NULL_SHARE, |it| it.nulls / total),
-                KeyValue::One(_) => equal_share.min(MAX_EQUAL_SHARE),
+                KeyValue::Null => statistics.map_or(NULL_SELECTIVITY, |it| it.nulls / total),
+                KeyValue::One(_) => equal_selectivity.min(MAX_EQUAL_SELECTIVITY),
                 KeyValue::Many(array) => {
                     let count = elements.insert(array_length(array, wanted.subqueries));
-                    (*count * equal_share).min(MAX_EQUAL_SHARE)
+                    (*count * equal_selectivity).min(MAX_EQUAL_SELECTIVITY)
                 }
             };
             rows = rows.max(1.0);
             path.equal.push(value);
         }
         if path.is_point() {
-            rows = elements.map_or(POINT_ROWS, |count: f64| count.min(total * MAX_EQUAL_SHARE));
+            rows =
+                elements.map_or(POINT_ROWS, |count: f64| count.min(total * MAX_EQUAL_SELECTIVITY));
         }
-        path.share = rows / total;
+        path.selectivity = rows / total;
         path.follow_order(&index.keys, wanted.order);
         path
     }
@@ -374,9 +378,9 @@ impl Path {
         self.seeks(&mut |part| matches!(part, Expr::Column(_)))
     }
 
-    /// Returns its cost as a share of that of a plain scan.
+    /// Returns its cost as a fraction of that of a plain scan.
     fn work(&self) -> f64 {
-        if self.is_secondary() { self.share * SECONDARY_FACTOR } else { self.share }
+        if self.is_secondary() { self.selectivity * SECONDARY_FACTOR } else { self.selectivity }
     }
 
     fn rank(&self) -> f64 {
@@ -402,32 +406,33 @@ impl Path {
     }
 }
 
-/// Returns the values to which the terms limit a key.
+/// Returns the values to which the predicates limit a key.
 fn key_value(
     key: &Expr,
-    terms: &[&Expr],
+    predicates: &[&Expr],
     is_value: &dyn Fn(&Expr) -> bool,
     allows_array: bool,
 ) -> Option<KeyValue> {
-    let equal = |terms: &[&Expr]| {
-        terms.iter().find_map(|term| match bound(term, key)? {
+    let equal = |predicates: &[&Expr]| {
+        predicates.iter().find_map(|predicate| match bound(predicate, key)? {
             (Bound::Compare(Comparison::Equal), value) if is_value(value) => Some(value.clone()),
             _ => None,
         })
     };
-    if let Some(value) = equal(terms) {
+    if let Some(value) = equal(predicates) {
         return Some(KeyValue::One(value));
-    } else if terms.iter().any(|it| matches!(it, Expr::IsNull(tested) if is_key(tested, key))) {
+    } else if predicates.iter().any(|it| matches!(it, Expr::IsNull(tested) if is_key(tested, key)))
+    {
         return Some(KeyValue::Null);
     } else if !allows_array {
         return None;
     }
-    let array = terms.iter().find_map(|term| match term {
+    let array = predicates.iter().find_map(|predicate| match predicate {
         Expr::Any(Comparison::Equal, _, pair) if is_key(&pair[0], key) && is_value(&pair[1]) => {
             Some(pair[1].clone())
         }
         Expr::Or(_) => {
-            let values = arms(term).into_iter().map(|arm| equal(&conjuncts(arm)));
+            let values = arms(predicate).into_iter().map(|arm| equal(&conjuncts(arm)));
             Some(Expr::Array(Type::Unknown, values.collect::<Option<_>>()?))
         }
         _ => None,
@@ -435,9 +440,9 @@ fn key_value(
     array.map(KeyValue::Many)
 }
 
-/// Returns how a term bounds a key, and by which value.
-fn bound<'a>(term: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr)> {
-    match (term, term.arguments()) {
+/// Returns how a predicate bounds a key, and by which value.
+fn bound<'a>(predicate: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr)> {
+    match (predicate, predicate.arguments()) {
         (Expr::Compare(Comparison::NotEqual, _), _) => None,
         (Expr::Compare(how, _), [left, right]) if is_key(left, key) => {
             Some((Bound::Compare(*how), right))

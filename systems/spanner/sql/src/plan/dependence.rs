@@ -44,9 +44,9 @@ impl<'a> Constancy<'a> {
             }
             Plan::Widen(..) | Plan::Distinct(..) | Plan::Set(..) | Plan::Probe(..) => Vec::new(),
             Plan::Values(rows) => rows.iter().flatten().collect(),
-            Plan::Scan(scan) if scan.lock.is_none() => scan.terms.iter().collect(),
+            Plan::Scan(scan) if scan.lock.is_none() => scan.predicates.iter().collect(),
             Plan::Filter(_, condition) => vec![condition],
-            Plan::Semi(_, join) => vec![&join.term],
+            Plan::Semi(_, join) => vec![&join.predicate],
             Plan::Project(_, all) | Plan::Sort(_, _, all) | Plan::Expand { calls: all, .. } => {
                 all.iter().collect()
             }

@@ -1,4 +1,4 @@
-//! Estimates the share of rows that pass a term. It takes values to be uniform and independent.
+//! Estimates the selectivity of predicates. It takes values to be uniform and independent.
 
 use spanner_values::{Comparison, Expr, Value};
 
@@ -14,14 +14,14 @@ const SOURCE_ROWS: f64 = 1e3;
 const SERIES_ROWS: f64 = 100.0;
 const ARRAY_LENGTH: f64 = 3.0;
 
-/// The assumed shares of rows that pass a term, if no statistics tell more.
-const EQUAL_SHARE: f64 = 0.01;
-const RANGE_SHARE: f64 = 0.3;
-const PATTERN_SHARE: f64 = 0.1;
-const OTHER_SHARE: f64 = 0.5;
+/// The assumed selectivities, if no statistics tell more.
+const EQUAL_SELECTIVITY: f64 = 0.01;
+const RANGE_SELECTIVITY: f64 = 0.3;
+const PATTERN_SELECTIVITY: f64 = 0.1;
+const OTHER_SELECTIVITY: f64 = 0.5;
 
-/// No term is assumed to reject all rows.
-const MIN_SHARE: f64 = 1e-9;
+/// No predicate is assumed to reject all rows.
+const MIN_SELECTIVITY: f64 = 1e-9;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Estimate {
@@ -47,35 +47,38 @@ impl Estimate {
         Estimate { rows, cost: rows }
     }
 
-    /// Returns the estimate for a share of its rows.
-    pub(super) fn filtered(self, share: f64) -> Estimate {
-        Estimate { rows: (self.rows * share).max(1.0), cost: self.cost }
+    /// Returns the estimate for the rows that pass a filter.
+    pub(super) fn filtered(self, selectivity: f64) -> Estimate {
+        Estimate { rows: (self.rows * selectivity).max(1.0), cost: self.cost }
     }
 }
 
 impl Estimator<'_> {
-    /// Returns the share of rows that pass all terms.
-    pub fn share_of_all<'e>(&self, terms: impl IntoIterator<Item = &'e Expr>) -> f64 {
-        terms.into_iter().map(|term| self.share(term)).product()
+    /// Returns the selectivity of a conjunction.
+    pub fn joint_selectivity<'e>(&self, predicates: impl IntoIterator<Item = &'e Expr>) -> f64 {
+        predicates.into_iter().map(|it| self.selectivity(it)).product()
     }
 
-    pub fn share(&self, term: &Expr) -> f64 {
-        let share = match term {
-            Expr::Compare(Comparison::Equal, pair) => self.equal_share(&pair[..]),
-            Expr::Compare(Comparison::NotEqual, pair) => 1.0 - self.equal_share(&pair[..]),
-            Expr::Compare(..) => RANGE_SHARE,
+    pub fn selectivity(&self, predicate: &Expr) -> f64 {
+        let selectivity = match predicate {
+            Expr::Compare(Comparison::Equal, pair) => self.equal_selectivity(&pair[..]),
+            Expr::Compare(Comparison::NotEqual, pair) => 1.0 - self.equal_selectivity(&pair[..]),
+            Expr::Compare(..) => RANGE_SELECTIVITY,
             Expr::Any(Comparison::Equal, _, pair) => {
-                let share = self.equal_share(&pair[..1]) * array_length(&pair[1], self.subqueries);
-                share.min(OTHER_SHARE)
+                let selectivity =
+                    self.equal_selectivity(&pair[..1]) * array_length(&pair[1], self.subqueries);
+                selectivity.min(OTHER_SELECTIVITY)
             }
-            Expr::IsNull(tested) => self.null_share(tested).unwrap_or(OTHER_SHARE),
-            Expr::Call(function, _) if function.name.starts_with("~~") => PATTERN_SHARE,
-            Expr::Not(inner) => 1.0 - self.share(inner),
-            Expr::And(terms) => self.share_of_all(terms),
-            Expr::Or(arms) => 1.0 - arms.iter().map(|it| 1.0 - self.share(it)).product::<f64>(),
-            _ => OTHER_SHARE,
+            Expr::IsNull(tested) => self.null_selectivity(tested).unwrap_or(OTHER_SELECTIVITY),
+            Expr::Call(function, _) if function.name.starts_with("~~") => PATTERN_SELECTIVITY,
+            Expr::Not(inner) => 1.0 - self.selectivity(inner),
+            Expr::And(predicates) => self.joint_selectivity(predicates),
+            Expr::Or(arms) => {
+                1.0 - arms.iter().map(|it| 1.0 - self.selectivity(it)).product::<f64>()
+            }
+            _ => OTHER_SELECTIVITY,
         };
-        share.clamp(MIN_SHARE, 1.0)
+        selectivity.clamp(MIN_SELECTIVITY, 1.0)
     }
 
     /// Returns the number of different values of an expression, if it is a column of a table.
@@ -83,17 +86,17 @@ impl Estimator<'_> {
         let (table, column) = self.find(expr)?;
         Some(match table.column(column) {
             _ if table.is_unique(column) => table.rows(),
-            Some(figures) => figures.distinct.max(1.0),
-            None => 1.0 / EQUAL_SHARE,
+            Some(statistics) => statistics.distinct.max(1.0),
+            None => 1.0 / EQUAL_SELECTIVITY,
         })
     }
 
-    fn equal_share(&self, sides: &[Expr]) -> f64 {
+    fn equal_selectivity(&self, sides: &[Expr]) -> f64 {
         let distinct = sides.iter().filter_map(|side| self.distinct(side)).reduce(f64::max);
-        distinct.map_or(EQUAL_SHARE, f64::recip)
+        distinct.map_or(EQUAL_SELECTIVITY, f64::recip)
     }
 
-    fn null_share(&self, expr: &Expr) -> Option<f64> {
+    fn null_selectivity(&self, expr: &Expr) -> Option<f64> {
         let (table, column) = self.find(expr)?;
         Some(table.column(column)?.nulls / table.rows())
     }

@@ -188,11 +188,11 @@ impl<'a> Explanation<'a> {
             let is_value = matches!(expr, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
             is_value.then_some(Value::Null)
         };
-        for term in &scan.terms {
+        for predicate in &scan.predicates {
             let is_sent = scan.path.has_replica_filter()
-                && encode_filter([term], scan.columns.start, &value_of).is_some();
+                && encode_filter([predicate], scan.columns.start, &value_of).is_some();
             let label = if is_sent { "Replica Filter" } else { "Filter" };
-            node.details.push((label, deparser.text(term)));
+            node.details.push((label, deparser.text(predicate)));
         }
         node
     }

@@ -21,13 +21,13 @@ pub struct Item {
     pub columns: Range<usize>,
     /// The slots that a lateral item reads, and their values.
     pub captures: Vec<Capture>,
-    /// If it is the right side of a left join, the terms of ON that read other items.
+    /// If it is the right side of a left join, the predicates of ON that read other items.
     pub on: Option<Vec<Expr>>,
-    /// The terms that read only its own columns.
-    pub terms: Vec<Expr>,
+    /// The predicates that read only its own columns.
+    pub predicates: Vec<Expr>,
     /// The estimate for reading it alone.
     pub estimate: Estimate,
-    /// Its rows before those terms.
+    /// Its rows before those predicates.
     pub all_rows: f64,
 }
 
@@ -55,12 +55,12 @@ impl Item {
         self.columns.clone().filter(|column| used[*column]).collect()
     }
 
-    /// Returns each own expression that a term equates with a value of an enclosing query, and that
-    /// value.
+    /// Returns each own expression that a predicate equates with a value of an enclosing query, and
+    /// that value.
     pub fn outer_keys(&self) -> Vec<(Expr, Expr)> {
         let mut pairs = Vec::new();
-        for term in &self.terms {
-            let Expr::Compare(Comparison::Equal, pair) = term else { continue };
+        for predicate in &self.predicates {
+            let Expr::Compare(Comparison::Equal, pair) = predicate else { continue };
             for (key, value) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
                 if !key.columns().is_empty() && is_within(value, &[]) && reads_outer(value) {
                     pairs.push((key.clone(), value.clone()));
@@ -81,10 +81,9 @@ impl Item {
         known: &[Range<usize>],
         subqueries: &Subqueries,
     ) -> Option<Path> {
-        let terms = Vec::from_iter(links.iter().copied().chain(&self.terms));
+        let predicates = &Vec::from_iter(links.iter().copied().chain(&self.predicates));
         let is_known = &|column| contains(known, column);
-        let path =
-            self.table()?.best_path(Wanted { terms: &terms, is_known, order: &[], subqueries });
+        let path = self.table()?.best_path(Wanted { predicates, is_known, order: &[], subqueries });
         path.is_lookup().then_some(path)
     }
 }
@@ -92,12 +91,12 @@ impl Item {
 /// Returns the best path for a table that is read on its own.
 pub fn own_path(
     table: &StoredTable,
-    terms: &[Expr],
+    predicates: &[Expr],
     order: &[(Expr, SortKey)],
     subqueries: &Subqueries,
 ) -> Path {
-    let terms = Vec::from_iter(terms);
-    table.best_scan(Wanted { terms: &terms, is_known: &|_| false, order, subqueries })
+    let predicates = Vec::from_iter(predicates);
+    table.best_scan(Wanted { predicates: &predicates, is_known: &|_| false, order, subqueries })
 }
 
 /// Returns the items whose columns an expression reads.

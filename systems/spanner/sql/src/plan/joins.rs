@@ -1,4 +1,4 @@
-//! Plans a FROM clause: it gives each join a method, and tests each term as early as it can be.
+//! Plans a FROM clause: it gives each join a method, and tests each predicate at the earliest.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -18,24 +18,24 @@ use crate::logical::{FromItem, JoinTree, Query, Source};
 impl Planner<'_> {
     /// Plans a tree that the rules have flattened.
     pub(super) fn tree(&mut self, tree: JoinTree, used: &[bool], goal: &Goal) -> Result<Planned> {
-        let mut terms = tree.predicates;
+        let mut predicates = tree.predicates;
         assert!(tree.items.len() < ItemSet::BITS as usize, "The binder limits the tables.");
         if tree.items.is_empty() {
             let plan = Plan::Values(vec![Vec::new()]);
             let estimate = Estimate::assumed(&plan);
-            return Ok(Planned { plan: plan.filter(terms), estimate, is_ordered: false });
+            return Ok(Planned { plan: plan.filter(predicates), estimate, is_ordered: false });
         }
         self.basis.has_choice |= tree.items.len() > 1;
-        let items = tree.items.into_iter().map(|item| self.item(item, &terms, used));
+        let items = tree.items.into_iter().map(|item| self.item(item, &predicates, used));
         let items = items.collect::<Result<Vec<_>>>()?;
-        let steps = self.order(&items, &mut terms, goal)?;
+        let steps = self.order(&items, &mut predicates, goal)?;
         let mut items = Vec::from_iter(items.into_iter().map(Some));
         let mut known = Vec::new();
         let mut joined: Option<Planned> = None;
         for step in &steps {
             let item = items[step.item].take().expect("An order has each item once.");
             known.push(item.columns.clone());
-            let ready = Vec::from_iter(terms.extract_if(.., |term| is_within(term, &known)));
+            let ready = Vec::from_iter(predicates.extract_if(.., |it| is_within(it, &known)));
             let earlier = &known[..known.len() - 1];
             let mut planned = match joined {
                 None => self.first(item, ready, used, goal),
@@ -47,27 +47,27 @@ impl Planner<'_> {
             joined = Some(planned);
         }
         let joined = joined.expect("An order has a first item.");
-        Ok(Planned { plan: joined.plan.filter(terms), ..joined })
+        Ok(Planned { plan: joined.plan.filter(predicates), ..joined })
     }
 
-    /// Orders the items, and adds the implied terms on which that order relies.
-    fn order(&self, items: &[Item], terms: &mut Vec<Expr>, goal: &Goal) -> Result<Vec<Step>> {
-        let search = JoinSearch::new(items, terms, &self.subqueries);
+    /// Orders the items, and adds the implied predicates on which that order relies.
+    fn order(&self, items: &[Item], predicates: &mut Vec<Expr>, goal: &Goal) -> Result<Vec<Step>> {
+        let search = JoinSearch::new(items, predicates, &self.subqueries);
         let steps = search.best_order(goal)?;
         let Some(cost) = search.cost_to_beat(&steps, goal) else { return Ok(steps) };
-        let Some(mut implied) = implied_equalities(terms) else { return Ok(steps) };
-        implied.retain(|term| items_of(term, items).count_ones() == 2);
-        let all_terms = [&terms[..], &implied].concat();
-        let mut search = JoinSearch::new(items, &all_terms, &self.subqueries);
+        let Some(mut implied) = implied_equalities(predicates) else { return Ok(steps) };
+        implied.retain(|it| items_of(it, items).count_ones() == 2);
+        let all_predicates = [&predicates[..], &implied].concat();
+        let mut search = JoinSearch::new(items, &all_predicates, &self.subqueries);
         search.has_implied_equalities = true;
         let Some(better) = search.order_below(cost, goal) else { return Ok(steps) };
-        *terms = all_terms;
+        *predicates = all_predicates;
         Ok(better)
     }
 
-    /// Estimates an item. `pool` has the terms that also read others.
+    /// Estimates an item. `pool` has the predicates that also read others.
     fn item(&mut self, item: FromItem, pool: &[Expr], used: &[bool]) -> Result<Item> {
-        let FromItem { source, columns, captures, on, predicates: mut terms } = item;
+        let FromItem { source, columns, captures, on, mut predicates } = item;
         let planned = |it: Planned| (Input::Planned(it.plan.into()), it.estimate);
         let widened = |narrow, estimate| {
             (Input::Planned(Plan::Widen(narrow, columns.start, used.len()).into()), estimate)
@@ -76,9 +76,9 @@ impl Planner<'_> {
             Source::Table(source) => {
                 let table = self.stored_table(source, columns.clone());
                 if on.is_none() {
-                    self.add_implied_sets(&table, &mut terms, pool);
+                    self.add_implied_sets(&table, &mut predicates, pool);
                 }
-                let cost = table.cost(&own_path(&table, &terms, &[], &self.subqueries));
+                let cost = table.cost(&own_path(&table, &predicates, &[], &self.subqueries));
                 let rows = table.rows();
                 (Input::Table(table), Estimate { rows, cost })
             }
@@ -95,38 +95,39 @@ impl Planner<'_> {
             Source::FullJoin { pair, on } => planned(self.full_join(*pair, on, used)?),
         };
         let all_rows = estimate.rows;
-        let mut item = Item { input, columns, captures, on, terms, estimate, all_rows };
+        let mut item = Item { input, columns, captures, on, predicates, estimate, all_rows };
         item.estimate =
-            estimate.filtered(item.estimator(&self.subqueries).share_of_all(&item.terms));
+            estimate.filtered(item.estimator(&self.subqueries).joint_selectivity(&item.predicates));
         Ok(item)
     }
 
     fn first(&mut self, mut item: Item, ready: Vec<Expr>, used: &[bool], goal: &Goal) -> Planned {
-        item.terms.extend(ready);
-        let path = item.table().map(|it| own_path(it, &item.terms, &goal.order, &self.subqueries));
-        let late = self.take_late_terms(&mut item.terms, path.as_ref(), item.estimate.rows);
-        let estimate = item.estimate.filtered(
-            item.estimator(&self.subqueries)
-                .share_of_all(late.iter().filter(|term| has_row_subquery(term))),
-        );
+        item.predicates.extend(ready);
+        let path =
+            item.table().map(|it| own_path(it, &item.predicates, &goal.order, &self.subqueries));
+        let late =
+            self.take_late_predicates(&mut item.predicates, path.as_ref(), item.estimate.rows);
+        let for_rows = late.iter().filter(|it| has_row_subquery(it));
+        let selectivity = item.estimator(&self.subqueries).joint_selectivity(for_rows);
+        let estimate = item.estimate.filtered(selectivity);
         let is_ordered = path.as_ref().is_some_and(|it| it.is_ordered);
         let plan = self.read(item, path, used, goal);
         let plan = Arc::into_inner(plan).expect("No other plan has the read of an item.");
         Planned { plan: self.test_subqueries(plan, late), estimate, is_ordered }
     }
 
-    /// Plans the rows of an item that pass its own terms.
+    /// Plans the rows of an item that pass its own predicates.
     fn read(&mut self, item: Item, path: Option<Path>, used: &[bool], goal: &Goal) -> Arc<Plan> {
         let path =
-            path.or_else(|| Some(own_path(item.table()?, &item.terms, &[], &self.subqueries)));
+            path.or_else(|| Some(own_path(item.table()?, &item.predicates, &[], &self.subqueries)));
         let side = self.probe_side(&item, path.as_ref(), used, goal);
         let direct = match (item.input, path) {
             (Input::Table(table), Some(path)) => {
                 self.basis.has_choice |= path.is_secondary() && !path.is_point();
-                self.basis.has_choice |= item.terms.len() > 1 && table.table.indexes.len() > 1;
-                Arc::new(Plan::Scan(table.scan(path, item.terms, used)))
+                self.basis.has_choice |= item.predicates.len() > 1 && table.table.indexes.len() > 1;
+                Arc::new(Plan::Scan(table.scan(path, item.predicates, used)))
             }
-            (Input::Planned(plan), _) => match Expr::all_of(item.terms) {
+            (Input::Planned(plan), _) => match Expr::all_of(item.predicates) {
                 Some(condition) => Arc::new(Plan::Filter(plan, condition)),
                 None => plan,
             },
@@ -154,21 +155,21 @@ impl Planner<'_> {
             None => (JoinKind::Inner, ready, Vec::new()),
         };
         let lookup = item.lookup(&Vec::from_iter(&links), known, &self.subqueries);
-        let mut late = self.take_late_terms(&mut after, None, rows);
+        let mut late = self.take_late_predicates(&mut after, None, rows);
         if kind == JoinKind::Inner {
             if lookup.is_some() {
-                late = self.take_late_terms(&mut item.terms, lookup.as_ref(), rows);
+                late = self.take_late_predicates(&mut item.predicates, lookup.as_ref(), rows);
             }
             // An equality of the two sides can be the key of a hash table.
-            let is_key = |term: &Expr| key_pair(term, known, &item.columns).is_some();
+            let is_key = |predicate: &Expr| key_pair(predicate, known, &item.columns).is_some();
             let (keys, mut others): (Vec<_>, Vec<_>) = links.into_iter().partition(is_key);
-            late.extend(self.take_late_terms(&mut others, lookup.as_ref(), rows));
+            late.extend(self.take_late_predicates(&mut others, lookup.as_ref(), rows));
             links = [keys, others].concat();
         }
         let columns = item.used_columns(used);
         let (method, right) = match (lookup, item.table()) {
             (Some(path), Some(table)) => {
-                let pairs = links.iter().filter_map(|term| key_pair(term, known, &item.columns));
+                let pairs = links.iter().filter_map(|it| key_pair(it, known, &item.columns));
                 let pairs = Vec::from_iter(pairs);
                 let values = Vec::from_iter(pairs.iter().map(|(_, value)| value));
                 let side = if path.is_narrower_than(&values) {
@@ -176,7 +177,7 @@ impl Planner<'_> {
                 } else {
                     self.optional_side(&item, pairs, &[], used, true)
                 };
-                let scan = table.scan(path, item.terms.clone(), used);
+                let scan = table.scan(path, item.predicates.clone(), used);
                 (Method::Lookup(side), Arc::new(Plan::Scan(scan)))
             }
             _ if !item.captures.is_empty() => {
@@ -186,7 +187,7 @@ impl Planner<'_> {
             _ => {
                 if item.outer_keys().is_empty() {
                     // The hash table can then serve every run of a subquery.
-                    links.extend(item.terms.extract_if(.., |term| reads_outer(term)));
+                    links.extend(item.predicates.extract_if(.., |it| reads_outer(it)));
                 }
                 let (own, estimate) = (item.columns.clone(), item.estimate);
                 let right = self.read(item, None, used, &Goal::ALL);
@@ -207,7 +208,7 @@ impl Planner<'_> {
     fn full_join(
         &mut self,
         pair: [JoinTree; 2],
-        mut terms: Vec<Expr>,
+        mut predicates: Vec<Expr>,
         used: &[bool],
     ) -> Result<Planned> {
         let [known, own] = [pair[0].columns(), pair[1].columns()];
@@ -219,30 +220,31 @@ impl Planner<'_> {
         };
         let pair = [Arc::new(left.plan), Arc::new(right.plan)];
         let columns = own.clone().filter(|column| used[*column]).collect();
-        let method = self.hash_method(&pair[1], right.estimate, &mut terms, &[known], own, used);
-        let condition = Expr::all_of(terms);
+        let method =
+            self.hash_method(&pair[1], right.estimate, &mut predicates, &[known], own, used);
+        let condition = Expr::all_of(predicates);
         let join = Join { kind: JoinKind::Full, pair, method, columns, condition };
         Ok(Planned { plan: Plan::Join(join.into()), estimate, is_ordered: false })
     }
 
-    /// Returns a hash join, and removes the terms that become its keys.
+    /// Returns a hash join, and removes the predicates that become its keys.
     fn hash_method(
         &self,
         right: &Arc<Plan>,
         estimate: Estimate,
-        terms: &mut Vec<Expr>,
+        predicates: &mut Vec<Expr>,
         known: &[Range<usize>],
         own: Range<usize>,
         used: &[bool],
     ) -> Method {
-        let (keys, values) = terms.iter().filter_map(|term| key_pair(term, known, &own)).unzip();
-        terms.retain(|term| key_pair(term, known, &own).is_none());
+        let (keys, values) = predicates.iter().filter_map(|it| key_pair(it, known, &own)).unzip();
+        predicates.retain(|it| key_pair(it, known, &own).is_none());
         let side = HashSide {
             plan: right.clone(),
             estimate,
             keys,
             values,
-            terms: Vec::new(),
+            predicates: Vec::new(),
             columns: own.filter(|column| used[*column]).collect(),
             width: used.len(),
             is_indexed: false,
@@ -255,13 +257,13 @@ impl Planner<'_> {
 }
 
 /// Returns the right and the left operand of an equality between the two sides of a join.
-fn key_pair(term: &Expr, left: &[Range<usize>], right: &Range<usize>) -> Option<(Expr, Expr)> {
+fn key_pair(predicate: &Expr, left: &[Range<usize>], right: &Range<usize>) -> Option<(Expr, Expr)> {
     let right = std::slice::from_ref(right);
-    let Expr::Compare(Comparison::Equal, pair) = term else { return None };
+    let Expr::Compare(Comparison::Equal, pair) = predicate else { return None };
     let fits = |side: &usize| {
         is_within(&pair[*side], right)
             && is_within(&pair[1 - side], left)
-            && !is_within(term, right)
+            && !is_within(predicate, right)
     };
     (0..2).find(fits).map(|side| (pair[side].clone(), pair[1 - side].clone()))
 }

@@ -1,6 +1,7 @@
 //! The planner: it rewrites a logical plan, and chooses the cheapest physical plan for it.
 //!
 //! - A *path* is the way in which a table is read: through which index, and between which keys.
+//! - A *predicate* is one operand of the ANDs at the top of a condition.
 //! - The *selectivity* of a predicate is the fraction of rows that pass it.
 //! - A *cost* is counted in rows of a plain scan.
 //!
@@ -80,7 +81,7 @@ pub fn check(logical: LogicalPlan, environment: &Environment) -> Result<()> {
 /// Plans a FROM clause that has no subquery, without statistics.
 pub fn plan_rows(mut from: FromClause, environment: &Environment) -> Result<Arc<Plan>> {
     rewrite::from_clause(&mut from);
-    Planner::new(environment, &Statistics::default()).query(Query::Rows(from))
+    Planner::new(environment, &Statistics::default()).query(Query::WideRows(from))
 }
 
 impl<'a> Planner<'a> {
@@ -126,7 +127,7 @@ impl<'a> Planner<'a> {
     fn query(&mut self, query: Query) -> Result<Arc<Plan>> {
         Ok(Arc::new(match query {
             Query::Select(select) => self.select(*select)?.0,
-            Query::Rows(from) => self.rows(from)?,
+            Query::WideRows(from) => self.rows(from)?,
             Query::Values(rows) => Plan::Values(rows),
             Query::Functions { calls, is_numbered } => {
                 Plan::Expand { input: Plan::Values(vec![Vec::new()]).into(), calls, is_numbered }
@@ -145,7 +146,7 @@ impl<'a> Planner<'a> {
             }
             Query::Working(slot) => Plan::Working(slot),
             Query::Common(number) => return Ok(self.common[number].clone()),
-            Query::Given(slot) => Plan::Shared(slot, Plan::Values(Vec::new()).into()),
+            Query::Slot(slot) => Plan::Shared(slot, Plan::Values(Vec::new()).into()),
             Query::WithChanges(rows, with) => {
                 Plan::WithChanges(self.query(*rows)?, self.changes(with)?)
             }

@@ -13,7 +13,7 @@ use super::Subqueries;
 use super::estimate::{Estimate, Estimator};
 use super::items::{Item, ItemSet, items_of, own_path};
 use crate::logical::SortKey;
-use crate::logical::predicates::{equal_columns, implied_term, is_volatile};
+use crate::logical::predicates::{equal_columns, implied_predicate, is_volatile};
 
 /// With more items, only the smallest one is tried first. The work grows with their cube.
 const MAX_SEARCHED_ITEMS: usize = 10;
@@ -24,7 +24,7 @@ const WIDE_SEARCH_COST: f64 = 200_000.0;
 /// The sets of items that the wider search keeps in each round, each with its cheapest order.
 const WIDE_SEARCH_SETS: usize = 32;
 
-/// Its order must cost at most this share of the first one, since estimates are rough.
+/// Its order must cost at most this fraction of the first one, since estimates are rough.
 const WIDE_SEARCH_GAIN: f64 = 0.8;
 
 /// The costs of putting a row into a hash table, of sorting it, and of one read in a batch.
@@ -66,13 +66,24 @@ pub struct Step {
 
 pub struct JoinSearch<'a> {
     items: &'a [Item],
-    /// Each term of an inner join or of WHERE, with the items that it reads.
-    terms: Vec<(&'a Expr, ItemSet)>,
+    predicates: Vec<JoinPredicate<'a>>,
     /// For each item, those that must precede it.
     needs: Vec<ItemSet>,
     estimator: Estimator<'a>,
-    /// Whether the terms have every equality of columns that others imply.
+    /// Whether the predicates have every equality of columns that others imply.
     pub has_implied_equalities: bool,
+}
+
+/// A predicate of an inner join or of WHERE, and the items that it reads.
+struct JoinPredicate<'a> {
+    expr: &'a Expr,
+    reads: ItemSet,
+}
+
+/// The selectivities of a join's equalities, and of its other predicates.
+struct JoinSelectivity {
+    equalities: f64,
+    rest: f64,
 }
 
 impl Goal {
@@ -80,7 +91,7 @@ impl Goal {
 }
 
 impl<'a> JoinSearch<'a> {
-    pub fn new(items: &'a [Item], terms: &'a [Expr], subqueries: &'a Subqueries) -> Self {
+    pub fn new(items: &'a [Item], predicates: &'a [Expr], subqueries: &'a Subqueries) -> Self {
         let needs_of = |(index, item): (usize, &Item)| {
             let on = item.on.iter().flatten();
             // A volatile condition runs for each row of the left side, as it was written.
@@ -88,10 +99,12 @@ impl<'a> JoinSearch<'a> {
             let exprs = on.chain(item.captures.iter().map(|it| &it.value));
             exprs.fold(earlier, |set: ItemSet, it| set | items_of(it, items)) & !(1 << index)
         };
-        let steady = terms.iter().filter(|term| !is_volatile(term));
+        let steady = predicates.iter().filter(|it| !is_volatile(it));
         let mut search = JoinSearch {
             items,
-            terms: steady.map(|term| (term, items_of(term, items))).collect(),
+            predicates: steady
+                .map(|expr| JoinPredicate { expr, reads: items_of(expr, items) })
+                .collect(),
             needs: items.iter().enumerate().map(needs_of).collect(),
             estimator: Estimator {
                 tables: items.iter().filter_map(Item::table).collect(),
@@ -110,11 +123,12 @@ impl<'a> JoinSearch<'a> {
             matches!(part, Expr::Cast(from, to, _) if from.is_string() && !to.is_string())
                 && !part.columns().is_empty()
         };
-        for (term, set) in &self.terms {
+        for JoinPredicate { expr, reads: set } in &self.predicates {
             let last = set.checked_ilog2().unwrap_or(0) as usize;
-            if set.count_ones() > 1 && last < self.items.len() && term.contains(parses) {
+            if set.count_ones() > 1 && last < self.items.len() && expr.contains(parses) {
                 let others = set & !(1 << last);
-                let earlier = self.terms.iter().map(|it| it.1).filter(|it| *it < 1 << last);
+                let earlier =
+                    self.predicates.iter().map(|it| it.reads).filter(|it| *it < 1 << last);
                 let guards = earlier.filter(|it| it & others != 0).fold(0, |all, it| all | it);
                 if guards & !others != 0 {
                     self.needs[last] |= guards | others;
@@ -188,8 +202,8 @@ impl<'a> JoinSearch<'a> {
     }
 
     fn begin(&self, first: usize) -> Step {
-        let share = self.estimator.share_of_all(self.new_terms(0, first));
-        let estimate = self.items[first].estimate.filtered(share);
+        let selectivity = self.estimator.joint_selectivity(self.new_predicates(0, first));
+        let estimate = self.items[first].estimate.filtered(selectivity);
         Step { item: first, estimate, startup: 0.0, is_narrowed: false }
     }
 
@@ -224,7 +238,8 @@ impl<'a> JoinSearch<'a> {
         let first = &self.items[steps[0].item];
         let is_ordered = goal.order.is_empty()
             || first.table().is_some_and(|table| {
-                own_path(table, &first.terms, &goal.order, self.estimator.subqueries).is_ordered
+                own_path(table, &first.predicates, &goal.order, self.estimator.subqueries)
+                    .is_ordered
             });
         if is_ordered {
             startup + (estimate.cost - startup) * (goal.rows / estimate.rows).min(1.0)
@@ -233,38 +248,38 @@ impl<'a> JoinSearch<'a> {
         }
     }
 
-    /// Returns the terms that can be tested once an item is joined.
-    fn new_terms(&self, joined: ItemSet, item: usize) -> Vec<&'a Expr> {
+    /// Returns the predicates that can be tested once an item is joined.
+    fn new_predicates(&self, joined: ItemSet, item: usize) -> Vec<&'a Expr> {
         let is_new = |set: ItemSet| set & 1 << item != 0 && set & !(joined | 1 << item) == 0;
-        self.terms.iter().filter(|(_, set)| is_new(*set)).map(|(term, _)| *term).collect()
+        self.predicates.iter().filter(|it| is_new(it.reads)).map(|it| it.expr).collect()
     }
 
     /// Returns whether joining an item is no cross product.
     fn is_linked(&self, joined: ItemSet, item: usize) -> bool {
         let links = |set: ItemSet| set & !joined == 1 << item && set & joined != 0;
-        self.needs[item] != 0 || self.terms.iter().any(|(_, set)| links(*set))
+        self.needs[item] != 0 || self.predicates.iter().any(|it| links(it.reads))
     }
 
     fn step(&self, last: Step, joined: ItemSet, known: &[Range<usize>], index: usize) -> Step {
         let item = &self.items[index];
         let left_rows = last.estimate.rows;
-        let new_terms = self.new_terms(joined, index);
-        let links = item.on.as_ref().map_or(new_terms.clone(), |on| on.iter().collect());
+        let new_predicates = self.new_predicates(joined, index);
+        let links = item.on.as_ref().map_or(new_predicates.clone(), |on| on.iter().collect());
         let pairs = left_rows * item.estimate.rows;
-        let (equal_share, other_share) = self.link_shares(&links, index);
-        let mut rows = pairs * equal_share * other_share;
+        let JoinSelectivity { equalities, rest } = self.join_selectivity(&links, index);
+        let mut rows = pairs * equalities * rest;
         if item.on.is_some() {
-            rows = rows.max(left_rows) * self.estimator.share_of_all(new_terms);
+            rows = rows.max(left_rows) * self.estimator.joint_selectivity(new_predicates);
         }
         let build = item.estimate.cost + item.estimate.rows * HASH_COST;
-        let hashed = build + left_rows + pairs * equal_share;
+        let hashed = build + left_rows + pairs * equalities;
         let lookup = item.table().zip(item.lookup(&links, known, self.estimator.subqueries));
         // That must at least halve the rows of the table.
         let is_narrowed = lookup.is_none()
             && item.table().is_some()
             && item.estimate.cost >= MIN_NARROWED_COST
             && left_rows < MAX_NARROWING_ROWS as f64
-            && left_rows * equal_share <= 0.5;
+            && left_rows * equalities <= 0.5;
         let (cost, startup) = match lookup {
             Some((table, path)) => {
                 let factor = if path.is_secondary() { SECONDARY_LOOKUP_FACTOR } else { 1.0 };
@@ -272,8 +287,8 @@ impl<'a> JoinSearch<'a> {
                 (lookups.min(hashed + build * (CHANGE_FACTOR - 1.0)), 0.0)
             }
             None if is_narrowed => {
-                let build = item.estimate.cost + pairs * equal_share * HASH_COST;
-                (build + left_rows + pairs * equal_share, build)
+                let build = item.estimate.cost + pairs * equalities * HASH_COST;
+                (build + left_rows + pairs * equalities, build)
             }
             None if item.captures.is_empty() => (hashed, build),
             None => (left_rows * item.estimate.cost, 0.0),
@@ -283,14 +298,13 @@ impl<'a> JoinSearch<'a> {
         Step { item: index, estimate, startup: last.startup + startup, is_narrowed }
     }
 
-    /// Returns the shares of pairs that pass the equalities of a join, and its other terms.
-    fn link_shares(&self, links: &[&Expr], index: usize) -> (f64, f64) {
-        let mut other_share = 1.0;
+    fn join_selectivity(&self, links: &[&Expr], index: usize) -> JoinSelectivity {
+        let mut rest = 1.0;
         let mut by_item = vec![1.0; self.items.len()];
         let mut equated = Vec::new();
-        for term in links {
+        for predicate in links {
             if self.has_implied_equalities
-                && let Some(pair) = equal_columns(term)
+                && let Some(pair) = equal_columns(predicate)
             {
                 // The columns of the other items that equal one of its own equal each other.
                 let own = pair.into_iter().find(|it| self.items[index].columns.contains(it));
@@ -299,35 +313,35 @@ impl<'a> JoinSearch<'a> {
                 }
                 equated.push(own);
             }
-            let others = items_of(term, self.items) & !(1 << index);
+            let others = items_of(predicate, self.items) & !(1 << index);
             let other = others.trailing_zeros() as usize;
-            match term {
+            match predicate {
                 Expr::Compare(Comparison::Equal, pair) if other < self.items.len() => {
                     let fewer_rows = self.items[index].all_rows.min(self.items[other].all_rows);
                     let distinct = |it| self.estimator.distinct(it).unwrap_or(fewer_rows);
-                    let share = distinct(&pair[0]).max(distinct(&pair[1])).recip();
+                    let selectivity = distinct(&pair[0]).max(distinct(&pair[1])).recip();
                     // Several equalities with one table tend to be one foreign key.
                     let before: f64 = by_item[other];
                     by_item[other] =
-                        (before * share).max(before.min(share).min(fewer_rows.recip()));
+                        (before * selectivity).max(before.min(selectivity).min(fewer_rows.recip()));
                 }
-                _ => other_share *= self.remaining_share(term),
+                _ => rest *= self.remaining_selectivity(predicate),
             }
         }
-        (by_item.into_iter().product(), other_share)
+        JoinSelectivity { equalities: by_item.into_iter().product(), rest }
     }
 
-    /// Returns the share of a term among the rows that pass the terms which it has implied.
-    fn remaining_share(&self, term: &Expr) -> f64 {
-        let mut share = self.estimator.share(term);
+    /// Returns the selectivity of a predicate among the rows that pass those which it has implied.
+    fn remaining_selectivity(&self, predicate: &Expr) -> f64 {
+        let mut selectivity = self.estimator.selectivity(predicate);
         for item in self.items {
-            if let Some(implied) = implied_term(term, &item.columns)
-                && item.terms.contains(&implied)
+            if let Some(implied) = implied_predicate(predicate, &item.columns)
+                && item.predicates.contains(&implied)
             {
-                share /= self.estimator.share(&implied);
+                selectivity /= self.estimator.selectivity(&implied);
             }
         }
-        share.min(1.0)
+        selectivity.min(1.0)
     }
 }
 

@@ -108,8 +108,8 @@ pub struct HashSide {
     pub keys: Vec<Expr>,
     /// The key that is wanted.
     pub values: Vec<Expr>,
-    /// The terms that a row with that key must still pass.
-    pub terms: Vec<Expr>,
+    /// The predicates that a row with that key must still pass.
+    pub predicates: Vec<Expr>,
     /// The columns that the table holds, and the width of a whole row.
     pub columns: Vec<usize>,
     pub width: usize,
@@ -121,7 +121,7 @@ pub struct HashSide {
 pub struct SemiJoin {
     pub is_anti: bool,
     /// The condition that it stands for, and the number of the subquery there.
-    pub term: Expr,
+    pub predicate: Expr,
     pub subquery: usize,
     pub plan: Arc<Plan>,
     /// The slots of the plan, and their values.
@@ -129,7 +129,7 @@ pub struct SemiJoin {
     pub arguments: Vec<Expr>,
     /// The LIMIT and OFFSET that the plan lacks, if the subquery has them.
     pub counts: Vec<Expr>,
-    /// The number of last arguments that stand before NOT IN. If one is NULL, the term decides.
+    /// The number of last arguments that stand before NOT IN. For a NULL, `predicate` decides.
     pub nullable: usize,
 }
 
@@ -167,8 +167,8 @@ impl Plan {
         if is_identity { input } else { Plan::Project(input, exprs).into() }
     }
 
-    pub(super) fn filter(self, terms: Vec<Expr>) -> Plan {
-        match Expr::all_of(terms) {
+    pub(super) fn filter(self, predicates: Vec<Expr>) -> Plan {
+        match Expr::all_of(predicates) {
             Some(condition) => Plan::Filter(self.into(), condition),
             None => self,
         }

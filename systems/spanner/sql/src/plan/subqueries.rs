@@ -1,9 +1,9 @@
 //! Keeps subqueries from reading a whole table for each row.
 //!
-//! A read within a subquery whose terms equate its rows with values of the enclosing query becomes
-//! a *probe*, which can change to a hash table. That leaves the subquery as it is, so it suits
-//! every kind, with aggregates and NULLs. EXISTS and IN among the terms of WHERE also become
-//! semi-joins, which probe for a batch of rows in one call.
+//! A read within a subquery whose predicates equate its rows with values of the enclosing query
+//! becomes a *probe*, which can change to a hash table. That leaves the subquery as it is, so it
+//! suits every kind, with aggregates and NULLs. EXISTS and IN among the predicates of WHERE also
+//! become semi-joins, which probe for a batch of rows in one call.
 
 use std::sync::Arc;
 
@@ -107,22 +107,22 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Removes the terms that are better tested above a read with this path, which gives about
+    /// Removes the predicates that are better tested above a read with this path, which gives about
     /// `rows` rows.
-    pub(super) fn take_late_terms(
+    pub(super) fn take_late_predicates(
         &self,
-        terms: &mut Vec<Expr>,
+        predicates: &mut Vec<Expr>,
         path: Option<&Path>,
         rows: f64,
     ) -> Vec<Expr> {
-        let is_sought = |term: &Expr| {
-            term.contains(&mut |part| {
+        let is_sought = |predicate: &Expr| {
+            predicate.contains(&mut |part| {
                 matches!(part, Expr::Subquery(..))
                     && path.is_some_and(|path| path.seeks(&mut |value| value == part))
             })
         };
-        let is_cheaper_by_search = |term: &Expr| {
-            let Some(join) = self.semi_join(term) else { return false };
+        let is_cheaper_by_search = |predicate: &Expr| {
+            let Some(join) = self.semi_join(predicate) else { return false };
             let Some(Subquery { estimate, search: Some(search), .. }) =
                 self.subqueries.get(join.subquery)
             else {
@@ -131,20 +131,20 @@ impl Planner<'_> {
             let call = if let Plan::Probe(..) = *search.plan { LOOKUP_COST } else { CALL_COST };
             rows * (call + search.estimate.cost) < estimate.cost
         };
-        let is_late = |term: &mut Expr| {
-            let is_for_rows = has_row_subquery(term) || is_cheaper_by_search(term);
-            is_for_rows && !term.columns().is_empty() && !is_sought(term)
+        let is_late = |predicate: &mut Expr| {
+            let is_for_rows = has_row_subquery(predicate) || is_cheaper_by_search(predicate);
+            is_for_rows && !predicate.columns().is_empty() && !is_sought(predicate)
         };
-        terms.extract_if(.., is_late).collect()
+        predicates.extract_if(.., is_late).collect()
     }
 
-    /// Tests terms on the rows of a plan, as semi-joins where they can be.
-    pub(super) fn test_subqueries(&self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
+    /// Tests predicates on the rows of a plan, as semi-joins where they can be.
+    pub(super) fn test_subqueries(&self, mut plan: Plan, predicates: Vec<Expr>) -> Plan {
         let (mut joins, mut others) = (Vec::new(), Vec::new());
-        for term in terms {
-            match self.semi_join(&term) {
+        for predicate in predicates {
+            match self.semi_join(&predicate) {
                 Some(join) if joins.len() < MAX_SEMI_JOINS => joins.push(join),
-                _ => others.push(term),
+                _ => others.push(predicate),
             }
         }
         for join in joins {
@@ -153,7 +153,7 @@ impl Planner<'_> {
         plan.filter(others)
     }
 
-    /// Returns the hash table of an item whose terms equate it with values of an enclosing query.
+    /// Returns the hash table of an item that predicates equate with values of an outer query.
     pub(super) fn probe_side(
         &mut self,
         item: &Item,
@@ -182,8 +182,8 @@ impl Planner<'_> {
     /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.
     /// Each pair is a key and its wanted value.
     ///
-    /// The table holds rows that the statement may never ask for. So it leaves each term that could
-    /// fail to the rows that are found.
+    /// The table holds rows that the statement may never ask for. So it leaves each predicate that
+    /// could fail to the rows that are found.
     pub(super) fn optional_side(
         &mut self,
         item: &Item,
@@ -198,9 +198,9 @@ impl Planner<'_> {
         if pairs.is_empty() {
             return None;
         }
-        let (early, terms): (Vec<Expr>, Vec<Expr>) =
-            item.terms.iter().cloned().partition(|term| is_fixed(term) && !may_fail(term));
-        let rows = item.all_rows * item.estimator(&self.subqueries).share_of_all(&early);
+        let (early, predicates): (Vec<Expr>, Vec<Expr>) =
+            item.predicates.iter().cloned().partition(|it| is_fixed(it) && !may_fail(it));
+        let rows = item.all_rows * item.estimator(&self.subqueries).joint_selectivity(&early);
         let (plan, cost) = match &item.input {
             Input::Table(table) => {
                 let path = own_path(table, &early, order, &self.subqueries);
@@ -226,41 +226,41 @@ impl Planner<'_> {
             estimate,
             keys,
             values,
-            terms,
+            predicates,
             columns,
             width,
             is_indexed,
         })
     }
 
-    /// Adds `key IN (SELECT ..)` to a table's terms where an EXISTS implies that, and an index then
-    /// finds the few rows that it can hold for.
+    /// Adds `key IN (SELECT ..)` to a table's predicates where an EXISTS implies that, and an index
+    /// then finds the few rows that it can hold for.
     pub(super) fn add_implied_sets(
         &mut self,
         table: &StoredTable,
-        terms: &mut Vec<Expr>,
+        predicates: &mut Vec<Expr>,
         pool: &[Expr],
     ) {
-        for term in pool {
-            let Expr::Subquery(..) = term else { continue };
-            let Some((value, set)) = self.implied_set(term, table) else { continue };
-            let before = table.cost(&own_path(table, terms, &[], &self.subqueries));
+        for predicate in pool {
+            let Expr::Subquery(..) = predicate else { continue };
+            let Some((value, set)) = self.implied_set(predicate, table) else { continue };
+            let before = table.cost(&own_path(table, predicates, &[], &self.subqueries));
             let set_cost = set.estimate.cost;
             let number = self.subqueries.logical + self.subqueries.implied.len();
             let array = Expr::Subquery(number, Vec::new());
             self.subqueries.implied.push(set);
-            terms.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
-            let after = table.cost(&own_path(table, terms, &[], &self.subqueries));
+            predicates.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
+            let after = table.cost(&own_path(table, predicates, &[], &self.subqueries));
             if (set_cost + after * LOOKUP_COST) * MIN_GAIN > before {
-                terms.pop();
+                predicates.pop();
                 self.subqueries.implied.pop();
             }
         }
     }
 
-    /// Returns a value of a table's row, and a set that has it whenever a term of EXISTS is true.
-    fn implied_set(&self, term: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
-        let join = self.semi_join(term)?;
+    /// Returns a value of a table's row, and a set that has it whenever an EXISTS is true.
+    fn implied_set(&self, predicate: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
+        let join = self.semi_join(predicate)?;
         if self.subqueries.get(join.subquery)?.search.is_some() {
             return None;
         }
@@ -284,10 +284,10 @@ impl Planner<'_> {
         Some((value, set))
     }
 
-    /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
-    fn semi_join(&self, term: &Expr) -> Option<SemiJoin> {
+    /// Returns the semi-join that EXISTS or IN, or its negation, can become.
+    fn semi_join(&self, predicate: &Expr) -> Option<SemiJoin> {
         let (is_anti, test) =
-            if let Expr::Not(inner) = term { (true, &**inner) } else { (false, term) };
+            if let Expr::Not(inner) = predicate { (true, &**inner) } else { (false, predicate) };
         let (number, arguments) = match test {
             Expr::Subquery(number, arguments) => (*number, arguments.clone()),
             Expr::Any(Comparison::Equal, _, pair) => {
@@ -301,7 +301,7 @@ impl Planner<'_> {
         let mut counts = Vec::new();
         let mut nullable = 0;
         let plan = match &subquery.search {
-            _ if is_volatile(term) => return None,
+            _ if is_volatile(predicate) => return None,
             // NOT IN is unknown for every value that is absent, once the subquery has a NULL.
             Some(search) if is_anti && search.is_nullable => return None,
             Some(search) => {
@@ -314,8 +314,18 @@ impl Planner<'_> {
             }
             None => return None,
         };
-        let (term, plan) = (term.clone(), plan.clone());
-        Some(SemiJoin { is_anti, term, subquery: number, plan, slots, arguments, counts, nullable })
+        let predicate = predicate.clone();
+        let plan = plan.clone();
+        Some(SemiJoin {
+            is_anti,
+            predicate,
+            subquery: number,
+            plan,
+            slots,
+            arguments,
+            counts,
+            nullable,
+        })
     }
 }
 

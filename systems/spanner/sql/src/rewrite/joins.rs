@@ -45,10 +45,10 @@ fn add_items(nested: JoinTree, flat: &mut JoinTree) {
     flat.predicates[above..].rotate_left(below - above);
 }
 
-/// Returns whether a term is never true if these columns are NULL.
-fn rejects_nulls(term: &Expr, columns: &Range<usize>) -> bool {
+/// Returns whether a predicate is never true if these columns are NULL.
+fn rejects_nulls(predicate: &Expr, columns: &Range<usize>) -> bool {
     let is_null = |expr: &Expr| bare_column(expr).is_some_and(|it| columns.contains(&it));
-    match term {
+    match predicate {
         Expr::Compare(_, pair) => pair.iter().any(is_null),
         Expr::Any(_, _, pair) => is_null(&pair[0]),
         Expr::Not(inner) => matches!(&**inner, Expr::IsNull(tested) if is_null(tested)),

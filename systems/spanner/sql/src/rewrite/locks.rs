@@ -54,14 +54,14 @@ fn find_tables(tree: &JoinTree, used: &[bool], is_nullable: bool, tables: &mut V
     }
 }
 
-/// Returns whether terms allow only one value for each column of a table's primary key.
-fn fixes_primary_key(terms: &[Expr], locked: &LockedTable) -> bool {
-    let fixes = |term: &Expr, column: usize| {
-        let Expr::Compare(Comparison::Equal, pair) = term else { return false };
+/// Returns whether predicates allow only one value for each column of a table's primary key.
+fn fixes_primary_key(predicates: &[Expr], locked: &LockedTable) -> bool {
+    let fixes = |predicate: &Expr, column: usize| {
+        let Expr::Compare(Comparison::Equal, pair) = predicate else { return false };
         let own = Expr::Column(locked.columns.start + column);
         let is_foreign = |it: &Expr| it.columns().iter().all(|it| !locked.columns.contains(it));
         pair.contains(&own) && pair.iter().any(is_foreign)
     };
     let key = locked.table.primary_key().and_then(Index::columns).unwrap_or_default();
-    !key.is_empty() && key.iter().all(|column| terms.iter().any(|term| fixes(term, *column)))
+    !key.is_empty() && key.iter().all(|column| predicates.iter().any(|it| fixes(it, *column)))
 }

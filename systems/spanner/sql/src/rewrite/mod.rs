@@ -1,6 +1,6 @@
-//! The rules that rewrite a logical plan. A *rule* keeps the plan's rows, and needs no statistics.
+//! A *rewrite rule* changes a logical plan, keeps its rows, and needs no statistics.
 //!
-//! They reach each query after the one that encloses it, in this order:
+//! The rules reach each query after the one that encloses it, in this order:
 //!
 //! | rule | file |
 //! |---|---|
@@ -70,7 +70,7 @@ fn change(own: &mut Change<Query>) {
 fn query(own: &mut Query) {
     match own {
         Query::Select(select) => from_clause(&mut select.from),
-        Query::Rows(from) => from_clause(from),
+        Query::WideRows(from) => from_clause(from),
         Query::Project(input, _) | Query::Discard(input) => query(input),
         Query::Set { pair, .. } | Query::Recursive { pair, .. } => pair.iter_mut().for_each(query),
         Query::WithChanges(input, with) => {
@@ -79,7 +79,7 @@ fn query(own: &mut Query) {
         }
         Query::Explain(subject, _) => work(subject),
         Query::Values(_) | Query::Functions { .. } | Query::System(_) => {}
-        Query::Working(_) | Query::Common(_) | Query::Given(_) => {}
+        Query::Working(_) | Query::Common(_) | Query::Slot(_) => {}
     }
 }
 

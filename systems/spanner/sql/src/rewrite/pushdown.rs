@@ -2,7 +2,7 @@
 
 use spanner_values::Expr;
 
-use crate::logical::predicates::{has_row_subquery, implied_term, is_within};
+use crate::logical::predicates::{has_row_subquery, implied_predicate, is_within};
 use crate::logical::{JoinTree, Query, Source};
 
 /// Gives each item of a flat tree the predicates that read only its columns. A query takes those
@@ -16,7 +16,7 @@ pub fn push_predicates(tree: &mut JoinTree) {
             item.predicates.extend(on.extract_if(.., |it| is_within(it, columns)));
         } else {
             if !is_alone {
-                let implied = pool.iter().filter_map(|it| implied_term(it, &item.columns));
+                let implied = pool.iter().filter_map(|it| implied_predicate(it, &item.columns));
                 pool.extend(Vec::from_iter(implied));
             }
             // A subquery for each row waits for the join, which may leave few rows.

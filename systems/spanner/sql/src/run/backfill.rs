@@ -217,8 +217,9 @@ impl SessionState {
         if !committed.is_ok_and(|it| it.columns.len() == position) {
             return Ok(());
         }
-        let owner = (&self.database, self.transaction.signal.session);
-        let mut progress = Progress::begin(owner, (table.oid, IndexBuild::NO_INDEX), false);
+        let session = self.transaction.signal.session;
+        let mut progress =
+            Progress::begin(&self.database, session, table.oid, IndexBuild::NO_INDEX, false);
         let mut cursor = [rows_of(table)];
         while !cursor[0].is_done() {
             let (mut batch, found) = self.begin_batch(marker, tried).await?;

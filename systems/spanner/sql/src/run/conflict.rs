@@ -109,9 +109,9 @@ impl Context {
         if conflict.arbiters.possible.is_empty() {
             return Ok(oids);
         }
-        let mut terms = conflict.arbiters.terms.clone();
-        terms.iter_mut().for_each(|term| self.compute_constants(term));
-        let known = Vec::from_iter(terms.iter().flat_map(conjuncts));
+        let mut predicates = conflict.arbiters.predicates.clone();
+        predicates.iter_mut().for_each(|it| self.compute_constants(it));
+        let known = Vec::from_iter(predicates.iter().flat_map(conjuncts));
         for (oid, mut predicate) in conflict.arbiters.possible.clone() {
             self.compute_constants(&mut predicate);
             if is_implied(&predicate, &known) {

@@ -327,7 +327,7 @@ impl Context {
         if values.is_empty() {
             return Ok(Stream::default());
         }
-        let term = |(at, column): (usize, &usize)| {
+        let predicate = |(at, column): (usize, &usize)| {
             let among: BTreeSet<Value> = values.iter().map(|it| it[at].clone()).collect();
             Expr::Any(
                 Comparison::Equal,
@@ -336,8 +336,8 @@ impl Context {
                     .into(),
             )
         };
-        let (terms, width) =
-            (key.columns.iter().enumerate().map(term).collect(), table.columns.len() + 1);
+        let (predicates, width) =
+            (key.columns.iter().enumerate().map(predicate).collect(), table.columns.len() + 1);
         self.transaction.check_listed(table.oid)?;
         self.transaction.note_use(&Relation::Table(table.clone()));
         let lock = RowLock { is_current: true, ..RowLock::waiting(LockStrength::Update) };
@@ -346,7 +346,8 @@ impl Context {
             false,
             Some(lock),
         )?;
-        let from = FromClause::new(vec![FromItem::new(source, 0..width)], terms, vec![true; width]);
+        let from =
+            FromClause::new(vec![FromItem::new(source, 0..width)], predicates, vec![true; width]);
         let plan = plan_rows(from, &self.environment)?;
         Ok(self.latest_rows(&plan).await?.into_stream())
     }

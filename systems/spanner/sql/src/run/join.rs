@@ -143,8 +143,8 @@ impl Operator {
         keys.sort();
         keys.dedup();
         let pair = [side.keys[0].clone(), Expr::Constant(keys.into(), Type::Unknown)];
-        let term = Expr::Any(Comparison::Equal, true, pair.into());
-        context.build_table(side, Some(term)).await.map(Some)
+        let predicate = Expr::Any(Comparison::Equal, true, pair.into());
+        context.build_table(side, Some(predicate)).await.map(Some)
     }
 
     async fn match_row(
@@ -189,7 +189,8 @@ impl Operator {
                     next = table.after(index);
                     table.copy(side, index, &mut row);
                     context.tick(1).await?;
-                    if (side.terms.is_empty() || context.passes(&side.terms, &row).await?)
+                    if (side.predicates.is_empty()
+                        || context.passes(&side.predicates, &row).await?)
                         && context.passes(join.condition.as_slice(), &row).await?
                     {
                         if let Some(is_matched) = state.is_matched.get_mut(index) {
@@ -379,11 +380,12 @@ async fn is_pair(join: &Join, row: &mut Row, right: Row, context: &mut Context) 
     context.passes(join.condition.as_slice(), row).await
 }
 
-/// Returns whether a term of a join that reads only the left row rejects all its matches.
+/// Returns whether a predicate of a join that reads only the left row rejects all its matches.
 fn is_ruled_out(join: &Join, left: &Row, context: &Context) -> bool {
-    let terms = join.condition.iter().flat_map(conjuncts);
-    let mut guards = terms.filter(|it| !it.columns().iter().any(|it| join.columns.contains(it)));
-    guards.any(|term| context.attempt(term, left, &[]).is_ok_and(|value| !value.is_true()))
+    let predicates = join.condition.iter().flat_map(conjuncts);
+    let mut guards =
+        predicates.filter(|it| !it.columns().iter().any(|it| join.columns.contains(it)));
+    guards.any(|it| context.attempt(it, left, &[]).is_ok_and(|value| !value.is_true()))
 }
 
 fn hash_side(join: &Join) -> Option<&HashSide> {

@@ -132,14 +132,14 @@ impl Context {
         is_first
     }
 
-    /// Builds a hash table. The replicas may drop the rows that fail a term.
+    /// Builds a hash table. The replicas may drop the rows that fail a predicate.
     pub(super) async fn build_table(
         &mut self,
         side: &HashSide,
-        term: Option<Expr>,
+        predicate: Option<Expr>,
     ) -> Result<Table> {
         let mut source = Operator::new(&side.plan);
-        source.scan.first_term = term;
+        source.scan.first_predicate = predicate;
         let mut table = HashTable::default();
         while let Some(rows) = source.next_page(self).await? {
             let held = table.bytes;
@@ -163,8 +163,9 @@ impl Context {
     /// Notes that only the existence of a row matters to the readers of an optional hash table.
     pub(super) fn need_only_existence(&mut self, side: &HashSide) {
         if let Some((_, Stage::Building(build))) = self.frame.kept.tables.get_mut(&address(side)) {
-            // Each key has a term. Without further ones, the rows of a key pass or fail together.
-            build.table.is_set = side.terms.len() == side.keys.len();
+            // Each key has a predicate. Without further ones, the rows of a key pass or fail
+            // together.
+            build.table.is_set = side.predicates.len() == side.keys.len();
         }
     }
 

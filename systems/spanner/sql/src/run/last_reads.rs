@@ -1,7 +1,7 @@
 //! The last read of each probe through a secondary index.
 //!
 //! Consecutive rows of an enclosing query often ask for the same part of the index, and differ only
-//! in other terms. A statement sees one state, so one read serves them all.
+//! in other predicates. A statement sees one state, so one read serves them all.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ const MAX_BYTES: usize = 64 << 10;
 #[derive(Default)]
 pub struct LastReads(HashMap<usize, (Arc<Plan>, Read), RandomState>);
 
-/// The rows that some cursors have returned, before any term is tested.
+/// The rows that some cursors have returned, before any predicate is tested.
 pub struct Read {
     cursors: Vec<Cursor>,
     entries: Vec<Entry>,

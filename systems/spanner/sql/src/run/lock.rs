@@ -305,16 +305,16 @@ impl Context {
     ) -> Task<'a, Result<bool>> {
         Box::pin(async move {
             match conditions {
-                Conditions::Inner(parts, terms) => {
+                Conditions::Inner(parts, predicates) => {
                     for part in parts {
                         if !self.passes_again(part, row).await? {
                             return Ok(false);
                         }
                     }
-                    self.passes(terms, row).await
+                    self.passes(predicates, row).await
                 }
-                Conditions::Left(terms, right_columns) => {
-                    if !self.passes(terms, row).await? {
+                Conditions::Left(predicates, right_columns) => {
+                    if !self.passes(predicates, row).await? {
                         row[right_columns.clone()].fill(Value::Null);
                     }
                     Ok(true)

@@ -87,7 +87,7 @@ impl Context {
     ) -> Result<Option<&'a Action>> {
         let is_matched = !row[width].is_null();
         for clause in merge.clauses.iter().filter(|it| it.is_matched == is_matched) {
-            if self.passes(&clause.terms, row).await? {
+            if self.passes(&clause.predicates, row).await? {
                 return Ok(clause.action.as_ref());
             }
         }
@@ -124,7 +124,7 @@ impl Context {
             return Err(concurrent_update());
         }
         row[..width].swap_with_slice(&mut latest);
-        if value.is_none() || !self.passes(&merge.terms, row).await? {
+        if value.is_none() || !self.passes(&merge.predicates, row).await? {
             row[..=width].fill(Value::Null);
         }
         Ok(true)

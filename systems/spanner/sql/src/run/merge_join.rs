@@ -49,7 +49,7 @@ impl MergeJoin {
         let Some(left) = &mut self.current else { return Ok(None) };
         while let Some(right) = left.matches.next(context).await? {
             let index = copy_spilled_row(side, right, &mut left.row);
-            if context.passes(&side.terms, &left.row).await?
+            if context.passes(&side.predicates, &left.row).await?
                 && context.passes(join.condition.as_slice(), &left.row).await?
             {
                 if let Some(is_matched) = self.is_matched.get_mut(index) {

@@ -225,19 +225,19 @@ impl Context {
         Ok(values)
     }
 
-    pub async fn passes(&mut self, terms: &[Expr], row: &[Value]) -> Result<bool> {
+    pub async fn passes(&mut self, predicates: &[Expr], row: &[Value]) -> Result<bool> {
         if self.is_turn_over() {
             Box::pin(self.end_turn()).await?;
         }
-        for term in terms {
-            match self.compare_in_place(term, row) {
+        for predicate in predicates {
+            match self.compare_in_place(predicate, row) {
                 Some(true) => continue,
                 Some(false) => return Ok(false),
                 None => {}
             }
-            let value = match self.attempt(term, row, &[]) {
+            let value = match self.attempt(predicate, row, &[]) {
                 Ok(value) => value,
-                Err(stop) => self.resume(term, row, stop).await?,
+                Err(stop) => self.resume(predicate, row, stop).await?,
             };
             if !value.is_true() {
                 return Ok(false);
@@ -253,9 +253,9 @@ impl Context {
             && self.clock().abs_diff(self.resumed.max(self.statement_start)) > MAX_TURN
     }
 
-    /// Returns whether a term is true, if it compares two values that need no copy.
-    fn compare_in_place(&self, term: &Expr, row: &[Value]) -> Option<bool> {
-        let Expr::Compare(how, pair) = term else { return None };
+    /// Returns whether a predicate is true, if it compares two values that need no copy.
+    fn compare_in_place(&self, predicate: &Expr, row: &[Value]) -> Option<bool> {
+        let Expr::Compare(how, pair) = predicate else { return None };
         let left = self.plain_value(&pair[0], row)?;
         let right = self.plain_value(&pair[1], row)?;
         if left.has_records() { None } else { Some(is_true_of(*how, left, right)) }

@@ -114,7 +114,7 @@ impl Context {
             }
             match self.prune(family, member, &scan.paths[place], row).await {
                 Ok(kept) => waiting.extend(kept.into_iter().rev()),
-                // The scan fails too if it tests that term on any row.
+                // The scan fails too if it tests that predicate on any row.
                 Err(error) if is_data_error(&error) => {
                     waiting.extend(member.partitions.iter().rev())
                 }

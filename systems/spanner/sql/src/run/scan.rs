@@ -42,8 +42,8 @@ pub struct ScanState {
     /// In a union, the number of arms that have begun, and the keys of their rows so far.
     arms: usize,
     seen: HashSet<Bytes>,
-    /// A further term for the replicas, until the scan begins.
-    pub(super) first_term: Option<Expr>,
+    /// A further predicate for the replicas, until the scan begins.
+    pub(super) first_predicate: Option<Expr>,
     /// Rows that its reader has given back. Only the scan's columns may have values.
     pub(super) spare: Vec<Row>,
     /// The whole pages that it has asked for.
@@ -76,8 +76,8 @@ impl Operator {
             state.begin_arms(scan, context).await?;
         } else if !self.has_started {
             state.cursors = context.cursors(scan, &scan.path, &[]).await?.into();
-            if let Some(term) = state.first_term.take() {
-                state.narrow(scan, &term, context);
+            if let Some(predicate) = state.first_predicate.take() {
+                state.narrow(scan, &predicate, context);
             }
             if state.is_probe && scan.path.is_secondary() && scan.partitions.is_none() {
                 let cursors = Vec::from(std::mem::take(&mut state.cursors));
@@ -140,12 +140,12 @@ impl Operator {
 }
 
 impl ScanState {
-    /// Lets the replicas also drop the rows that fail a term, if they can test it.
-    pub fn narrow(&mut self, scan: &Scan, term: &Expr, context: &Context) {
+    /// Lets the replicas also drop the rows that fail a predicate, if they can test it.
+    pub fn narrow(&mut self, scan: &Scan, predicate: &Expr, context: &Context) {
         if !scan.path.has_replica_filter() || scan.partitions.is_some() {
             return;
         }
-        let filter = context.replica_filter(scan, Some(term));
+        let filter = context.replica_filter(scan, Some(predicate));
         for cursor in self.cursors.iter_mut().take(PAGE_ROWS) {
             if let Cursor::Scan(read) = cursor {
                 read.filter = filter.clone();
@@ -251,8 +251,8 @@ impl Lookups {
 }
 
 impl Context {
-    /// Returns the wide rows of a page that pass a scan's terms. It reuses the `spare` rows of the
-    /// same scan, and adds the rejected ones to them.
+    /// Returns the wide rows of a page that pass a scan's predicates. It reuses the `spare` rows of
+    /// the same scan, and adds the rejected ones to them.
     pub(super) async fn passing_rows(
         &mut self,
         scan: &Scan,
@@ -276,7 +276,7 @@ impl Context {
             if scan.used[last] {
                 row[last] = Value::Null;
             }
-            if scan.terms.is_empty() || self.passes(&scan.terms, &row).await? {
+            if scan.predicates.is_empty() || self.passes(&scan.predicates, &row).await? {
                 if scan.used[last] {
                     row[last] = Value::Bytes(key[..].into());
                 }
@@ -319,7 +319,7 @@ impl Context {
         Ok(cursors)
     }
 
-    /// Returns the reads of one table. Its replicas test terms only if it `has_scan_layout`.
+    /// Returns the reads of one table. Its replicas test predicates only if it `has_scan_layout`.
     async fn table_cursors(
         &mut self,
         scan: &Scan,
@@ -355,10 +355,10 @@ impl Context {
         Ok(prefixes.iter().map(cursor).collect())
     }
 
-    /// Returns whether a term that reads no column rejects all rows of a scan.
+    /// Returns whether a predicate that reads no column rejects all rows of a scan.
     fn is_ruled_out(&self, scan: &Scan) -> bool {
-        let mut guards = scan.terms.iter().filter(|term| term.columns().is_empty());
-        guards.any(|term| self.attempt(term, &[], &[]).is_ok_and(|value| !value.is_true()))
+        let mut guards = scan.predicates.iter().filter(|it| it.columns().is_empty());
+        guards.any(|it| self.attempt(it, &[], &[]).is_ok_and(|value| !value.is_true()))
     }
 
     /// Returns the values of one key in their order.
@@ -387,7 +387,7 @@ impl Context {
 
     pub(super) fn replica_filter(&self, scan: &Scan, extra: Option<&Expr>) -> Option<Bytes> {
         let value_of = |expr: &Expr| self.fixed_value(expr);
-        encode_filter(scan.terms.iter().chain(extra), scan.columns.start, &value_of)
+        encode_filter(scan.predicates.iter().chain(extra), scan.columns.start, &value_of)
     }
 
     /// Advances each cursor by a page, and returns the stored rows as the statement sees them.

@@ -118,7 +118,7 @@ impl Operator {
 }
 
 impl Chain {
-    /// Returns the next row that passes the remaining terms.
+    /// Returns the next row that passes the remaining predicates.
     async fn next_row(&mut self, side: &HashSide, context: &mut Context) -> Result<Option<Row>> {
         loop {
             let mut row;
@@ -138,7 +138,7 @@ impl Chain {
                     copy_spilled_row(side, values, &mut row);
                 }
             }
-            if context.passes(&side.terms, &row).await? {
+            if context.passes(&side.predicates, &row).await? {
                 return Ok(Some(row));
             }
         }
@@ -156,21 +156,21 @@ impl Context {
     async fn test_rows(&mut self, join: &SemiJoin, rows: &[Row]) -> Result<Vec<bool>> {
         let (limit, offset) = limit_and_offset(&join.counts, self).await?;
         let mut searches = Vec::with_capacity(rows.len());
-        let mut needs_term = Vec::with_capacity(rows.len());
+        let mut needs_predicate = Vec::with_capacity(rows.len());
         for row in rows {
             let arguments = self.evaluate(&join.arguments, row).await?;
             let has_null = arguments.iter().rev().take(join.nullable).any(Value::is_null);
             let is_special = has_null || limit == 0 || offset > 0;
-            needs_term.push(is_special);
+            needs_predicate.push(is_special);
             if !is_special {
                 searches.push(arguments);
             }
         }
         let mut found = self.search(join, &searches).await?.into_iter();
         let mut verdicts = Vec::with_capacity(rows.len());
-        for (row, needs_term) in rows.iter().zip(needs_term) {
-            verdicts.push(if needs_term {
-                self.passes(std::slice::from_ref(&join.term), row).await?
+        for (row, needs_predicate) in rows.iter().zip(needs_predicate) {
+            verdicts.push(if needs_predicate {
+                self.passes(std::slice::from_ref(&join.predicate), row).await?
             } else {
                 found.next() == Some(!join.is_anti)
             });

@@ -96,10 +96,10 @@ impl Operator {
         };
         let value = &outputs[key.column];
         let bound = Expr::Constant(bound.clone(), Type::Unknown);
-        let mut term = Expr::Compare(how, [value.clone(), bound].into());
+        let mut predicate = Expr::Compare(how, [value.clone(), bound].into());
         if key.has_nulls_first {
-            term = Expr::Or(vec![term, Expr::IsNull(value.clone().into())]);
+            predicate = Expr::Or(vec![predicate, Expr::IsNull(value.clone().into())]);
         }
-        projection.inputs[0].scan.narrow(scan, &term, context);
+        projection.inputs[0].scan.narrow(scan, &predicate, context);
     }
 }

@@ -91,6 +91,6 @@ impl Context {
             });
         }
         let value_of = |expr: &Expr| self.fixed_value(expr);
-        encode_summary(&scan.terms, &grouping.keys, &measures, scan.columns.start, &value_of)
+        encode_summary(&scan.predicates, &grouping.keys, &measures, scan.columns.start, &value_of)
     }
 }

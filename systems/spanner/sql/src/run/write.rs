@@ -94,8 +94,8 @@ impl Context {
         rest: &[Value],
         returned: &mut Vec<Row>,
     ) -> Result<()> {
-        for (view, terms) in &change.view_checks {
-            if !Box::pin(self.passes(terms, &writer.last_row().1)).await? {
+        for (view, predicates) in &change.view_checks {
+            if !Box::pin(self.passes(predicates, &writer.last_row().1)).await? {
                 fail!(CHECK_OPTION, "new row violates check option for view \"{view}\"");
             }
         }

@@ -7,7 +7,7 @@ use spanner_values::{Environment, Error, Expr, Result, Type, Value, fail};
 use super::Session;
 use super::compile::Described;
 use crate::bind::{Binder, DeclaredParameters};
-use crate::catalog::{Column, Declared, FIRST_OID, Object};
+use crate::catalog::{Column, Declared, FIRST_OID, Object, TypeOid};
 use crate::prepared::Compiled;
 use crate::run::Context;
 use crate::{Encoding, Task};
@@ -55,12 +55,11 @@ impl Session {
         let mut types = Vec::new();
         let mut declared = DeclaredParameters::new();
         for (place, &oid) in oids.iter().enumerate() {
-            // The OID of an array follows the even one of its elements.
-            let is_plain =
-                oid < FIRST_OID || catalog.object(oid & !1).is_some_and(Object::has_arrays);
+            let is_plain = oid < FIRST_OID
+                || catalog.object(TypeOid(oid).scalar()).is_some_and(Object::has_arrays);
             let rows = catalog.relation_of_type(oid).map(|it| it.oid());
             let ty = match rows.or(catalog.domain_oid(Some(oid))) {
-                Some(holder) if oid.is_multiple_of(2) => {
+                Some(holder) if !TypeOid(oid).is_array() => {
                     declared.insert(place, oid);
                     Some(catalog.declared(holder, None)?.ty)
                 }

@@ -1,7 +1,7 @@
 //! The filters that a scan sends to the replica: an expression in postfix order.
 //!
 //! A replica may be of an earlier release. It passes every row if it does not know a step, a
-//! function or the format of a constant. So a step never changes its meaning, and a term whose
+//! function or the format of a constant. So a step never changes its meaning, and a predicate whose
 //! result depends on a setting of the session is not sent.
 
 use std::sync::{Arc, LazyLock};
@@ -53,9 +53,9 @@ enum Step {
 
 /// A decoded filter.
 struct RowFilter {
-    /// Each term of its test, with the columns that no earlier one reads. A row that fails a term
-    /// is decoded no further.
-    terms: Vec<(Expr, Vec<usize>)>,
+    /// Each predicate of its test, with the columns that no earlier one reads. A row that fails a
+    /// predicate is decoded no further.
+    predicates: Vec<(Expr, Vec<usize>)>,
     summary: Option<Summary>,
     /// The columns that only the summary reads.
     summary_columns: Vec<usize>,
@@ -67,16 +67,16 @@ struct RowFilter {
     computed: Vec<(usize, Expr)>,
 }
 
-/// Encodes the terms that a replica can test. The table's columns begin at `offset`.
+/// Encodes the predicates that a replica can test. The table's columns begin at `offset`.
 pub fn encode_filter<'a>(
-    terms: impl IntoIterator<Item = &'a Expr>,
+    predicates: impl IntoIterator<Item = &'a Expr>,
     offset: usize,
     value_of: &dyn Fn(&Expr) -> Option<Value>,
 ) -> Option<Bytes> {
     let mut steps = Vec::new();
-    for term in terms {
+    for predicate in predicates {
         let kept = steps.len();
-        if encode(term, offset, value_of, &mut steps).is_none() || steps.len() >= MAX_STEPS {
+        if encode(predicate, offset, value_of, &mut steps).is_none() || steps.len() >= MAX_STEPS {
             steps.truncate(kept);
         } else if kept > 0 {
             steps.push(Step::And);
@@ -87,14 +87,14 @@ pub fn encode_filter<'a>(
 
 /// Encodes a filter that also summarizes, if a replica can compute all of it.
 pub fn encode_summary(
-    terms: &[Expr],
+    predicates: &[Expr],
     keys: &[Expr],
     measures: &[Measure],
     offset: usize,
     value_of: &dyn Fn(&Expr) -> Option<Value>,
 ) -> Option<Bytes> {
     let mut steps = Vec::new();
-    let test = Expr::all_of(terms.to_vec()).unwrap_or(Expr::Constant(true.into(), Type::Bool));
+    let test = Expr::all_of(predicates.to_vec()).unwrap_or(Expr::Constant(true.into(), Type::Bool));
     let inputs = measures.iter().flat_map(|it| [&it.filter, &it.input]);
     for expr in [&test].into_iter().chain(keys).chain(inputs) {
         encode(expr, offset, value_of, &mut steps)?;
@@ -145,9 +145,9 @@ fn encode(
         Expr::Cast(from, to, _) if is_plain(from) && is_plain(to) && !expr.is_styled_cast() => {
             Step::Cast(from.oid(), to.oid())
         }
-        Expr::And(terms) | Expr::Or(terms) => {
+        Expr::And(operands) | Expr::Or(operands) => {
             steps.extend(
-                terms
+                operands
                     .iter()
                     .skip(1)
                     .map(|_| if let Expr::And(_) = expr { Step::And } else { Step::Or }),
@@ -250,16 +250,16 @@ impl RowFilter {
             });
             columns
         };
-        let mut terms = Vec::new();
-        for term in test.into_terms() {
-            if !matches!(term, Expr::Constant(Value::Bool(true), _)) {
-                let columns = new_columns(&term);
-                terms.push((term, columns));
+        let mut predicates = Vec::new();
+        for predicate in test.into_terms() {
+            if !matches!(predicate, Expr::Constant(Value::Bool(true), _)) {
+                let columns = new_columns(&predicate);
+                predicates.push((predicate, columns));
             }
         }
         let summary_columns = operands.iter().flat_map(new_columns).collect();
         RowFilter {
-            terms,
+            predicates,
             summary: None,
             summary_columns,
             offsets: vec![0; is_needed.len()],
@@ -288,11 +288,11 @@ impl RowFilter {
         if !self.offsets.is_empty() {
             locate_columns(value, &mut self.offsets).ok()?;
         }
-        for (term, columns) in &self.terms {
+        for (predicate, columns) in &self.predicates {
             for column in columns {
                 decode_column(value, self.offsets[*column], &mut self.row[*column]).ok()?;
             }
-            if !self.holds(term)? {
+            if !self.holds(predicate)? {
                 return Some(false);
             }
         }
@@ -323,10 +323,10 @@ impl RowFilter {
                     return Some(self.row[column].is_null());
                 }
             }
-            Expr::And(terms) | Expr::Or(terms) => {
+            Expr::And(operands) | Expr::Or(operands) => {
                 let decisive = matches!(condition, Expr::Or(_));
-                for term in terms {
-                    if self.holds(term)? == decisive {
+                for operand in operands {
+                    if self.holds(operand)? == decisive {
                         return Some(decisive);
                     }
                 }

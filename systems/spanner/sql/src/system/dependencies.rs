@@ -14,7 +14,7 @@ use crate::bind::{Binder, StoredText, analyze_body, neutral_environment};
 use crate::catalog::layout::class;
 use crate::catalog::{
     CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
-    TRIGRAMS, Table, View, row_type_oid,
+    TRIGRAMS, Table, TypeOid, View, row_type_oid,
 };
 
 /// The codes of `deptype`.
@@ -47,24 +47,19 @@ pub fn rows(names: &Names) -> Vec<Row> {
     all.add_routines();
     for object in names.objects() {
         let schema = (class::SCHEMA, object.properties.schema, 0);
+        let own = (class::TYPE, object.oid, 0);
+        if let Kind::Enum(_) | Kind::Composite(_) | Kind::Domain(_) = object.kind {
+            all.add(own, schema, NORMAL);
+            all.add((class::TYPE, TypeOid(object.oid).array(), 0), own, INTERNAL);
+        }
         match &object.kind {
-            Kind::Enum(_) => {
-                all.add((class::TYPE, object.oid, 0), schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), (class::TYPE, object.oid, 0), INTERNAL);
-            }
             Kind::Composite(composite) => {
-                let own = (class::TYPE, object.oid, 0);
-                all.add(own, schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add(whole(composite.class), own, INTERNAL);
                 for (place, it) in composite.attributes.iter().enumerate() {
                     all.add_type(column(composite.class, place), it);
                 }
             }
             Kind::Domain(domain) => {
-                let own = (class::TYPE, object.oid, 0);
-                all.add(own, schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add_type(own, &domain.base);
                 all.add_names(own, domain.base.default.as_deref().unwrap_or_default());
                 let table = domain.as_table();

@@ -10,7 +10,7 @@ use super::objects::{class_of, comment};
 use super::privileges::{default_acl, has_privilege};
 use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
 use crate::catalog::layout::{self, class};
-use crate::catalog::{FIRST_OID, Relation, Table};
+use crate::catalog::{FIRST_OID, Relation, Table, TypeOid};
 use crate::settings::Settings;
 
 const VERSION: &str = concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")");
@@ -65,8 +65,7 @@ pub fn call(
         ("pg_type_is_visible", _) if let Some(table) = layout::with_row_type(oid) => {
             names.shows(table).into()
         }
-        // An array has the OID after that of its elements, which is even.
-        ("pg_type_is_visible", _) => names.is_visible(oid & !1).into(),
+        ("pg_type_is_visible", _) => names.is_visible(TypeOid(oid).scalar()).into(),
         ("obj_description" | "shobj_description", [_, rest @ ..]) => {
             let class = rest.first().map(|it| match it.text() {
                 "pg_authid" => class::ROLE,
@@ -168,7 +167,7 @@ fn identify(names: &Names, class: u32, oid: u32, number: i64) -> Result<Value> {
         (class::TYPE, None) if let Some(holder) = catalog.relation_of_type(oid) => {
             let (own, relation) = holder.identity();
             let schema = quote_name(catalog.object_name(holder.properties().schema));
-            if oid.is_multiple_of(2) {
+            if !TypeOid(oid).is_array() {
                 row!["type", schema, quote_name(own), whole(relation)]
             } else {
                 row!["type", schema, quote_name(&format!("_{own}")), whole(relation) + "[]"]

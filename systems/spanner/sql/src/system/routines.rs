@@ -8,7 +8,8 @@ use super::privileges::acl;
 use super::standard::{database, is_shown};
 use crate::bind::analyze_body;
 use crate::catalog::{
-    Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, type_with_oid,
+    Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, TypeOid,
+    type_with_oid,
 };
 
 pub const INTERNAL_LANGUAGE: u32 = 12;
@@ -262,7 +263,7 @@ fn standard_type(names: &Names, oid: u32) -> Row {
             ("USER-DEFINED".into(), catalog.object_name(schema), name.into())
         }
         _ if oid >= FIRST_OID => {
-            let (schema, name) = catalog.place_of(oid - 1).unwrap_or_default();
+            let (schema, name) = catalog.place_of(TypeOid(oid).scalar()).unwrap_or_default();
             ("ARRAY".into(), catalog.object_name(schema), format!("_{name}"))
         }
         (_, Some(ty @ Type::Array(element))) if *element != Type::Any => {

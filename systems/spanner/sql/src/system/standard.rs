@@ -286,9 +286,7 @@ fn type_names(names: &Names, column: &Column) -> Row {
     let ty = match column.ty() {
         Type::Enum(oid) => own(oid, ""),
         Type::Record if let Some(oid) = column.domain => own(oid, ""),
-        Type::Array(_) if let Some(oid) = column.domain.filter(|it| it % 2 == 1) => {
-            own(oid - 1, "_")
-        }
+        Type::Array(_) if let Some(oid) = column.element_domain() => own(oid, "_"),
         Type::Array(Type::Enum(oid)) => own(*oid, "_"),
         ty if ty.scalar() == Type::Citext => names
             .extension(crate::catalog::CITEXT)

@@ -11,7 +11,7 @@ use super::privileges::acl;
 use crate::catalog::layout::TABLES;
 use crate::catalog::{
     CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE,
-    TRIGRAM_CLASSES, TRIGRAMS, Table, is_trigram_class, procedure, row_type_oid,
+    TRIGRAM_CLASSES, TRIGRAMS, Table, TypeOid, is_trigram_class, procedure, row_type_oid,
 };
 
 /// The access method of tables.
@@ -242,7 +242,7 @@ fn class_input(ty: Type) -> Type {
 /// Describes the type of a relation's rows, and that of their arrays.
 fn row_types((name, class): (&str, u32), properties: &Properties) -> [Row; 2] {
     let oid = row_type_oid(class);
-    let own = row!["c", "C", false, class, 0, oid + 1, procedure("record_in"), "d"];
+    let own = row!["c", "C", false, class, 0, TypeOid(oid).array(), procedure("record_in"), "d"];
     [derived_row((name, oid), properties, own, 0), array_row((name, oid), properties, "d", 0)]
 }
 
@@ -254,7 +254,7 @@ fn array_row(
     collation: u32,
 ) -> Row {
     let own = row!["b", "A", false, 0, oid, 0, procedure("array_in"), alignment];
-    derived_row((&format!("_{name}"), oid + 1), properties, own, collation)
+    derived_row((&format!("_{name}"), TypeOid(oid).array()), properties, own, collation)
 }
 
 /// Describes a type that follows from another object. `own` goes from `typtype` to `typalign`.

@@ -5,7 +5,7 @@ use spanner_values::{Error, Result, Type, code, fail};
 
 use super::create::MAX_COLUMNS;
 use crate::bind::{Analysis, StoredText, analyze_body};
-use crate::catalog::{Column, Composite, Kind, Object};
+use crate::catalog::{Column, Composite, Kind, Object, TypeOid};
 use crate::run::SessionState;
 
 impl SessionState {
@@ -89,7 +89,7 @@ impl SessionState {
         let mut givers = vec![object.oid];
         for (own, routine) in stored.routines() {
             let mut results = routine.outputs().map(|it| it.1.type_oid).chain([routine.result]);
-            if results.any(|it| it & !1 == object.oid) {
+            if results.any(|it| TypeOid(it).scalar() == object.oid) {
                 givers.push(own.oid);
             }
         }

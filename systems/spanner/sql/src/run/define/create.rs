@@ -5,7 +5,7 @@ use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
 use crate::bind::Binder;
-use crate::catalog::{Column, Derivation, Relation, Table};
+use crate::catalog::{Column, Derivation, Relation, Table, TypeOid};
 use crate::logical::Field;
 use crate::run::{Context, SessionState, Spool};
 
@@ -88,8 +88,8 @@ impl Context {
             set_collations(&mut columns, bound.fields.iter().map(|it| it.collation))?;
             binder.check_result_collations(&bound.fields)?;
             let domain = |it: &Field| {
-                let of_elements = binder.catalog.domain_oid(it.value.declared_element());
-                binder.catalog.domain_oid(it.value.declared).or(of_elements.map(|oid| oid + 1))
+                let declared = it.value.declared?;
+                binder.catalog.domain_oid(Some(TypeOid(declared).scalar())).and(Some(declared))
             };
             domains = Vec::from_iter(bound.fields.iter().map(domain));
             Ok(bound.select.into())

@@ -341,10 +341,10 @@ impl Context {
             self.transaction.buffer.clear(&prefix);
             return Ok(());
         }
-        let owner = (&self.database, self.transaction.signal.session);
+        let session = self.transaction.signal.session;
+        let index = table.indexes[position].oid;
         let is_concurrent = self.frame.is_concurrent;
-        let progress =
-            &mut Progress::begin(owner, (oid, table.indexes[position].oid), is_concurrent);
+        let progress = &mut Progress::begin(&self.database, session, oid, index, is_concurrent);
         let may_stage = self.may_stage_index(&rules, position);
         if may_stage
             && is_concurrent

@@ -8,8 +8,8 @@ use spanner_values::{Error, Result, code, fail};
 use super::composites::changes_attribute;
 use super::places::Place;
 use crate::catalog::{
-    CITEXT, Class, EXTENSIONS, Kind, Object, Properties, Relation, TRIGRAMS, is_trigram_class,
-    lease_key, privilege,
+    CITEXT, Class, EXTENSIONS, Kind, Object, Properties, Relation, TRIGRAMS, TypeOid,
+    is_trigram_class, lease_key, privilege,
 };
 use crate::run::{Context, SessionState};
 
@@ -220,7 +220,7 @@ impl SessionState {
     pub(super) fn add_object(&mut self, name: &str, properties: Properties, kind: Kind) -> u32 {
         let mut oid = self.new_oid();
         if matches!(kind, Kind::Enum(_) | Kind::Domain(_) | Kind::Composite(_)) {
-            if !oid.is_multiple_of(2) {
+            if TypeOid(oid).is_array() {
                 oid = self.new_oid();
             }
             // That of its arrays.

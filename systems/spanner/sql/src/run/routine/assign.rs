@@ -9,7 +9,7 @@ use spanner_values::{
 
 use super::activation::Activation;
 use crate::Task;
-use crate::catalog::{Declared, RowType};
+use crate::catalog::{Declared, RowType, TypeOid};
 use crate::run::Context;
 
 impl Context {
@@ -225,11 +225,11 @@ impl Context {
 
     /// Checks a value of a domain, or of an array of one.
     async fn check_domain(&mut self, oid: u32, value: &Value) -> Result<()> {
-        if oid.is_multiple_of(2) {
+        let Some(domain) = TypeOid(oid).element() else {
             return self.check_scalar(oid, value).await;
-        }
+        };
         for element in value.elements() {
-            self.check_scalar(oid - 1, element).await?;
+            self.check_scalar(domain, element).await?;
         }
         Ok(())
     }
