@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use spanner_keys::Timestamp;
-use spanner_values::{Error, Report, Result, UNIX_EPOCH, fail};
+use spanner_values::{Error, Report, Result, fail};
 
 use crate::catalog::{
     ALL_DATABASES, Catalog, Class, FIRST_DATABASE, Kind, Namespace, Object, SUPERUSER, Securable,
@@ -104,7 +104,7 @@ impl Accounts {
 
     /// Returns whether the time of VALID UNTIL has passed for a user.
     pub fn has_expired(&self, user: &str) -> bool {
-        let now = self.database.map.now().0 as i64 + UNIX_EPOCH;
+        let now = self.database.clock();
         let role = role_of_user(&self.catalog, user).and_then(Object::role);
         role.and_then(|it| it.valid_until).is_some_and(|end| end < now)
     }

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use spanner_keys::Timestamp;
 use spanner_syntax::mask_constants;
-use spanner_values::UNIX_EPOCH;
 
 use super::questions::Question;
 use super::survey::Found;
@@ -107,10 +106,5 @@ impl Database {
         let mut all = Vec::from_iter(merged.into_values());
         all.sort_by_key(|statement| Reverse(statement.total));
         all
-    }
-
-    /// Returns the node's time as a value of `timestamptz`.
-    pub(super) fn clock(&self) -> i64 {
-        self.map.now().0 as i64 + UNIX_EPOCH
     }
 }

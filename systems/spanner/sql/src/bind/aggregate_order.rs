@@ -1,10 +1,11 @@
 //! ORDER BY within an aggregate, and WITHIN GROUP.
 
 use spanner_syntax::ast;
-use spanner_values::{AggregateKind, Error, Expr, Result, Type, Volatility, fail};
+use spanner_values::{AggregateKind, Error, Expr, Result, Type, fail};
 
 use super::Binder;
 use crate::logical::SortKey;
+use crate::logical::predicates::is_volatile;
 
 impl Binder<'_> {
     /// Returns the order of an aggregate's rows, and appends its keys to the aggregate's inputs.
@@ -20,8 +21,7 @@ impl Binder<'_> {
         } else if call.is_within_group && !kind.is_ordered_set() {
             fail!(WRONG_OBJECT, "{name} is not an ordered-set aggregate");
         } else if call.is_within_group {
-            let varies =
-                |it: &Expr| !it.columns().is_empty() || it.volatility() == Volatility::Volatile;
+            let varies = |it: &Expr| !it.columns().is_empty() || is_volatile(it);
             if inputs[1..].iter().any(varies) {
                 return Err(Error::unsupported("a fraction that is not the same for all rows"));
             }

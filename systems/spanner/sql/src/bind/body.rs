@@ -119,3 +119,9 @@ pub fn heading(
         types,
     ))
 }
+
+/// Removes the position of an error, which is not one in the client's text.
+pub fn without_position(mut error: Error) -> Error {
+    error.position = None;
+    error
+}

@@ -8,7 +8,7 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::declared::declared_in;
 use super::variables::record_field;
-use super::{Binder, Captured};
+use super::{Binder, Captured, without_position};
 use crate::catalog::{
     Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, TypeOid, View,
     is_polymorphic, privilege, row_type_oid,
@@ -418,10 +418,7 @@ impl Binder<'_> {
         self.role = role;
         self.view = outer;
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
-        bound.map_err(|mut it| {
-            it.position = None;
-            it
-        })
+        bound.map_err(without_position)
     }
 
     /// Returns a view's columns as it has stored them. A system table may have changed since: its

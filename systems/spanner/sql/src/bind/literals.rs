@@ -124,15 +124,7 @@ impl Literals {
             edits.push((*start..*end, quote_literal(&form)));
         }
         edits.sort_by_key(|(bytes, _)| bytes.start);
-        let mut result = String::new();
-        let mut copied = 0;
-        for (bytes, new) in edits {
-            append_tokens(&mut result, &text[copied..bytes.start]);
-            append_tokens(&mut result, &new);
-            copied = bytes.end;
-        }
-        append_tokens(&mut result, &text[copied..]);
-        Ok(result)
+        Ok(replace_tokens(text, edits))
     }
 }
 
@@ -179,13 +171,24 @@ pub fn check_stored_constant(ty: Type) -> Result<()> {
     Ok(())
 }
 
-/// Appends a text, after a space if two names would touch.
-pub(super) fn append_tokens(text: &mut String, more: &str) {
+/// Applies edits that are in order and do not overlap. A space keeps adjacent names apart.
+pub(super) fn replace_tokens(text: &str, edits: Vec<(Range<usize>, String)>) -> String {
     let is_in_name = |it: char| it.is_alphanumeric() || "_$\"".contains(it) || !it.is_ascii();
-    if text.ends_with(is_in_name) && more.starts_with(is_in_name) {
-        text.push(' ');
+    let mut result = String::new();
+    let mut append = |more: &str| {
+        if result.ends_with(is_in_name) && more.starts_with(is_in_name) {
+            result.push(' ');
+        }
+        result.push_str(more);
+    };
+    let mut copied = 0;
+    for (bytes, new) in edits {
+        append(&text[copied..bytes.start]);
+        append(&new);
+        copied = bytes.end;
     }
-    text.push_str(more);
+    append(&text[copied..]);
+    result
 }
 
 /// Returns the environment of no session: the default time zone, and a time long ago.

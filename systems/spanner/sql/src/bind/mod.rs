@@ -48,12 +48,13 @@ use spanner_syntax::{MAX_DEPTH, ast};
 use spanner_values::{Environment, Expr, Result, Type, error, fail};
 
 use crate::catalog::{Catalog, Derivation, Namespace, Relation, Table, layout, privilege};
+use crate::logical::predicates::is_volatile;
 use crate::logical::{
     Aggregate, Capture, CommonQuery, Field, Footprint, LogicalPlan, Query, Subquery, Typed, Window,
     Work,
 };
 
-pub use body::{analyze_body, check_body, heading};
+pub use body::{analyze_body, check_body, heading, without_position};
 pub use conditions::{condition_columns, condition_reads};
 pub use declared::DeclaredParameters;
 pub use derivation::without_collate;
@@ -392,7 +393,7 @@ impl<'a> Binder<'a> {
 
     /// Copies an operand that the plan repeats, and counts its parts.
     fn repeat(&mut self, operand: &Typed) -> Result<Typed> {
-        if operand.expr.volatility() == spanner_values::Volatility::Volatile {
+        if is_volatile(&operand.expr) {
             return Err(spanner_values::Error::unsupported("a volatile operand in this place"));
         }
         operand.expr.contains(&mut |_| {

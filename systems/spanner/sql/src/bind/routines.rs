@@ -10,7 +10,7 @@ use spanner_values::{
 
 use super::Binder;
 use super::expression::fields_of;
-use super::types::choose;
+use super::types::{choose, retain_best};
 use crate::catalog::{
     Direction, Element, Object, PG_CATALOG, Routine, TRIGGER_TYPE, Table, is_collatable,
     is_polymorphic, privilege,
@@ -495,19 +495,15 @@ fn is_exact(value: &Typed, ty: Type) -> bool {
 
 /// Keeps the candidates that fit the arguments best.
 fn keep_best(all: &mut Vec<Candidate>, given: &[Written]) {
-    let keep = |all: &mut Vec<Candidate>, tests: usize| {
-        let score = |it: &Candidate| fitness(given, &it.parameters())[..tests].to_vec();
-        let best = all.iter().map(score).max();
-        all.retain(|it| Some(score(it)) == best);
-    };
+    let score = |it: &Candidate, tests: usize| fitness(given, &it.parameters())[..tests].to_vec();
     // The fourth test applies only within one category.
-    keep(all, 3);
+    retain_best(all, |it| score(it, 3));
     let categories = |it: &Candidate| {
         let unknown = given.iter().zip(&it.types).filter(|it| it.0.value.ty == Type::Unknown);
         Vec::from_iter(unknown.map(|it| it.1.category()))
     };
     if all.iter().all(|it| categories(it) == categories(&all[0])) {
-        keep(all, 4);
+        retain_best(all, |it| score(it, 4));
     }
     // The last step assumes that the unknown arguments have the one type of the known ones.
     let mut known = given.iter().map(|it| it.value.ty).filter(|it| *it != Type::Unknown);

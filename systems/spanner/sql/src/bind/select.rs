@@ -6,12 +6,13 @@
 use std::ops::Range;
 
 use spanner_syntax::ast::{self, Expr as Syntax};
-use spanner_values::{Expr, Result, Type, Volatility, error, fail};
+use spanner_values::{Expr, Result, Type, error, fail};
 
 use super::call::FIRST_SET;
 use super::query::Bound;
 use super::window::FIRST_WINDOW;
 use super::{Binder, Level};
+use crate::logical::predicates::is_volatile;
 use crate::logical::{Field, FromClause, FromItem, Select, SortKey, Typed};
 
 /// PostgreSQL's limit.
@@ -275,7 +276,7 @@ impl Level {
     /// Returns whether a call with these inputs may share the result of an equal call. Each call of
     /// a volatile function has its own result, unless it only names an output.
     pub(super) fn may_share<'e>(&self, mut inputs: impl Iterator<Item = &'e Expr>) -> bool {
-        self.is_in_key || inputs.all(|it| it.volatility() != Volatility::Volatile)
+        self.is_in_key || inputs.all(|it| !is_volatile(it))
     }
 }
 

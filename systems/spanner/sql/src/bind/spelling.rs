@@ -10,7 +10,7 @@ use std::sync::Arc;
 use spanner_values::{Deparser, Expr, quote_name};
 
 use super::Binder;
-use super::literals::{Literals, append_tokens, neutral_environment};
+use super::literals::{Literals, neutral_environment, replace_tokens};
 use crate::catalog::{Namespace, Table, View};
 use crate::logical::Field;
 
@@ -111,7 +111,8 @@ pub(super) fn spelled_text(
     let text = view.text.clone();
     binder.spelling = Some(Spelling { text, offsets, edits: BTreeMap::new(), renamed });
     binder.view_definition(view).ok()?;
-    Some(binder.spelling?.apply())
+    let edits = binder.spelling?.edits.into_iter().map(|((start, end), new)| (start..end, new));
+    Some(replace_tokens(&view.text, edits.collect()))
 }
 
 /// Returns a stored expression of a table as a session sees it.
@@ -232,18 +233,6 @@ impl Spelling {
     fn token_at(&self, position: u32) -> Range<usize> {
         let start = self.offsets[position as usize - 1];
         start..start + spanner_syntax::token_length(&self.text[start..])
-    }
-
-    fn apply(&self) -> String {
-        let mut result = String::new();
-        let mut copied = 0;
-        for ((start, end), new) in &self.edits {
-            append_tokens(&mut result, &self.text[copied..*start]);
-            append_tokens(&mut result, new);
-            copied = *end;
-        }
-        append_tokens(&mut result, &self.text[copied..]);
-        result
     }
 }
 

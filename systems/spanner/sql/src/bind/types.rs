@@ -274,30 +274,24 @@ pub type Overload = (&'static Function, Vec<Type>, Type);
 pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
     let mut all: Vec<Overload> =
         spanner_values::overloads(name).iter().filter_map(|it| instantiate(it, given)).collect();
-    let mut keep_best = |score: &dyn Fn(&Overload) -> usize| {
-        let best = all.iter().map(score).max();
-        all.retain(|it| Some(score(it)) == best);
-    };
     let count = |it: &Overload, test: &dyn Fn(Type, Type) -> bool| {
         given.iter().zip(&it.1).filter(|(from, to)| test(**from, **to)).count()
     };
     if let ([Type::Unknown, known] | [known, Type::Unknown], true) = (given, is_operator(name)) {
-        keep_best(&|it| usize::from(it.1 == [*known, *known]));
+        retain_best(&mut all, |it| usize::from(it.1 == [*known, *known]));
     }
-    keep_best(&|it| count(it, &|from, to| from == to));
-    keep_best(&|it| {
+    retain_best(&mut all, |it| count(it, &|from, to| from == to));
+    retain_best(&mut all, |it| {
         count(it, &|from, to| from == to || to.is_preferred() && from.category() == to.category())
     });
-    keep_best(&|it| count(it, &|from, to| from == Type::Unknown && to.is_string()));
+    retain_best(&mut all, |it| count(it, &|from, to| from == Type::Unknown && to.is_string()));
     let unknown = |it: &Overload| {
         let types = given.iter().zip(&it.1).filter(|pair| *pair.0 == Type::Unknown);
         types.map(|pair| pair.1.category()).collect::<Vec<_>>()
     };
     if all.iter().all(|it| unknown(it) == unknown(&all[0])) {
-        let score =
-            |it: &Overload| count(it, &|from, to| from == Type::Unknown && to.is_preferred());
-        let best = all.iter().map(score).max();
-        all.retain(|it| Some(score(it)) == best);
+        let is_preferred = |from, to: Type| from == Type::Unknown && to.is_preferred();
+        retain_best(&mut all, |it| count(it, &is_preferred));
     }
     if all.len() > 1 {
         assume_known_type(&mut all, given);
@@ -310,6 +304,11 @@ pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
         1 => Ok(all.remove(0)),
         _ => fail!(AMBIGUOUS_FUNCTION, "{} is not unique", signature(name, given)),
     }
+}
+
+pub(super) fn retain_best<T, Score: Ord>(all: &mut Vec<T>, score: impl Fn(&T) -> Score) {
+    let best = all.iter().map(&score).max();
+    all.retain(|it| Some(score(it)) == best);
 }
 
 /// Takes the last step of the choice. If all known arguments have one type, and only one overload

@@ -1,10 +1,11 @@
 //! Plans the clauses of a query that follow FROM and WHERE.
 
-use spanner_values::{AggregateKind, Expr, Result, Type, Value, Volatility};
+use spanner_values::{AggregateKind, Expr, Result, Type, Value};
 
 use super::estimate::Estimate;
 use super::order::Goal;
 use super::{Plan, Planner};
+use crate::logical::predicates::is_volatile;
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
 
 /// The assumed number of rows of a LIMIT that is not a constant.
@@ -66,7 +67,7 @@ impl Planner<'_> {
         if !sets.is_empty() {
             plan = Plan::Expand { input: plan.into(), calls: sets, is_numbered: false };
         }
-        let is_steady = counts.iter().all(|it| it.volatility() != Volatility::Volatile);
+        let is_steady = counts.iter().all(|it| !is_volatile(it));
         let is_top = is_limited && is_steady && distinct.is_none() && !has_ties;
         let kept = if is_top { counts.to_vec() } else { Vec::new() };
         let ending = Ending { outputs, shown, order, kept, distinct, ties };
@@ -93,7 +94,7 @@ impl Ending {
                 let output = &mut outputs[key.column];
                 key.column = exprs.len();
                 exprs.push(output.clone());
-                if output.volatility() == Volatility::Volatile {
+                if is_volatile(output) {
                     *output = Expr::Column(key.column);
                 }
             }
@@ -165,9 +166,7 @@ fn no_count() -> Expr {
 fn postpone(outputs: &mut Vec<Expr>, last: &mut [Expr], order: &[SortKey]) -> bool {
     let mut has_any = false;
     for (index, late) in last.iter_mut().enumerate() {
-        if outputs[index].volatility() == Volatility::Volatile
-            && order.iter().all(|it| it.column != index)
-        {
+        if is_volatile(&outputs[index]) && order.iter().all(|it| it.column != index) {
             *late = std::mem::replace(
                 &mut outputs[index],
                 Expr::Constant(Default::default(), Type::Unknown),

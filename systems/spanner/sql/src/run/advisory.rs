@@ -200,7 +200,7 @@ impl SessionState {
         let count = held.map(|it| &mut it.session_counts[place(mode)]);
         let Some(count) = count.filter(|count| **count > 0) else {
             let kind = if mode == Lock::Shared { "ShareLock" } else { "ExclusiveLock" };
-            self.notify("WARNING", code::WARNING, format!("you don't own a lock of type {kind}"));
+            self.warn(code::WARNING, format!("you don't own a lock of type {kind}"));
             return false;
         };
         *count -= 1;

@@ -35,7 +35,7 @@ impl SessionState {
                 Ok(figures) => database.statistics.record(table.oid, figures, database.map.now()),
                 Err(error) => {
                     let message = format!("skipping \"{}\": {}", table.name, error.message);
-                    self.notify("WARNING", code::WARNING, message);
+                    self.warn(code::WARNING, message);
                 }
             }
         }

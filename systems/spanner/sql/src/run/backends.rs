@@ -173,7 +173,10 @@ impl SessionState {
         let deadline = self.clock().saturating_add(timeout.saturating_mul(1000));
         while timeout > 0 && !self.transaction.race(Box::pin(database.has_ended(&target))).await? {
             if self.clock() >= deadline {
-                self.warn(format!("backend with PID {process_id} did not terminate in time"));
+                self.warn(
+                    code::WARNING,
+                    format!("backend with PID {process_id} did not terminate in time"),
+                );
                 return Ok(false);
             }
             self.transaction.pause(POLL_PERIOD).await?;
@@ -195,7 +198,10 @@ impl SessionState {
             let survey = self.transaction.race(Box::pin(database.find_sessions(&is_meant))).await?;
             let Some(found) = survey.session(process_id) else {
                 self.warn_of_gaps(&survey);
-                self.warn(format!("PID {process_id} is not a PostgreSQL backend process"));
+                self.warn(
+                    code::WARNING,
+                    format!("PID {process_id} is not a PostgreSQL backend process"),
+                );
                 return Ok(None);
             };
             found.clone()
@@ -207,7 +213,10 @@ impl SessionState {
         // A statement that began again would interrupt later statements too.
         self.sequences.has_set = true;
         if !self.transaction.race(Box::pin(database.interrupt(&target, kind))).await? {
-            self.warn(format!("node n{} does not answer, and may not get the signal", target.node));
+            self.warn(
+                code::WARNING,
+                format!("node n{} does not answer, and may not get the signal", target.node),
+            );
             return Ok(None);
         }
         // The target may be this session.
@@ -242,12 +251,8 @@ impl SessionState {
     fn warn_of_gaps(&mut self, survey: &Survey) {
         for gap in &survey.gaps {
             if self.notices.iter().all(|(_, notice)| notice.message != *gap) {
-                self.warn(gap.clone());
+                self.warn(code::WARNING, gap.clone());
             }
         }
-    }
-
-    fn warn(&mut self, message: String) {
-        self.notify("WARNING", code::WARNING, message);
     }
 }

@@ -12,13 +12,14 @@
 use bytes::Bytes;
 use spanner_keys::{Lock, Refusal};
 use spanner_values::stored::{decode_row, encode_row};
-use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
+use spanner_values::{Error, Expr, Result, Row, Value, code};
 
 use super::{Context, SessionState, TablePages, duplicate_error};
 use crate::activity::Progress;
 use crate::catalog::{Table, index_prefix};
 use crate::database::IndexBuild;
 use crate::logical::Rules;
+use crate::logical::predicates::is_volatile;
 use crate::store::{
     Access, Cursor, Entry, Isolation, Locked, PAGE_ROWS, Transaction, prefix_span, refusal_error,
 };
@@ -300,7 +301,7 @@ impl Context {
         let column = &table.columns[position];
         let mut value = Value::Null;
         if let Some(expr) = default {
-            let is_uniform = expr.volatility() != Volatility::Volatile && expr.columns().is_empty();
+            let is_uniform = !is_volatile(expr) && expr.columns().is_empty();
             let is_plain = column.domain.is_none() && !column.is_generated;
             if !is_uniform || !is_plain || !self.is_large(table).await? {
                 return Ok(false);

@@ -5,13 +5,13 @@ use std::collections::{BTreeSet, HashMap};
 use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_values::stored::decode_row;
-use spanner_values::{Expr, Result, Row, Type, Value, Volatility, fail};
+use spanner_values::{Expr, Result, Row, Type, Value, fail};
 
 use super::Context;
 use super::rows::is_row_key;
 use super::spill::KeySet;
 use super::writer::Writer;
-use crate::logical::predicates::conjuncts;
+use crate::logical::predicates::{conjuncts, is_volatile};
 use crate::logical::{Conflict, is_implied, no_arbiter};
 use crate::plan::Change;
 use crate::store::{Access, Entry, Mode};
@@ -125,7 +125,7 @@ impl Context {
     /// only good for a comparison with another such expression.
     fn compute_constants(&mut self, expr: &mut Expr) {
         if expr.columns().is_empty()
-            && expr.volatility() != Volatility::Volatile
+            && !is_volatile(expr)
             && let Ok(value) = self.attempt(expr, &[], &[])
         {
             *expr = Expr::Constant(value, Type::Unknown);

@@ -124,9 +124,8 @@ impl Context {
         let time = self.transaction.passed_time().await?;
         for table in locking.tables.iter().filter(|it| !it.is_nullable) {
             let keys = row_keys(table, rows);
-            let database = &self.transaction.database;
-            let mut memory = database.budget(database.limits.statement_bytes);
-            memory.take(keys.iter().map(|key| KEY_BYTES + key.len()).sum())?;
+            let memory =
+                self.database.reserve(keys.iter().map(|key| KEY_BYTES + key.len()).sum())?;
             self.frame.locked_ahead.batches.push(LockedRows {
                 table: table.table.clone(),
                 lock: table.lock,

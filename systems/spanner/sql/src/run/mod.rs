@@ -89,7 +89,8 @@ pub use table_pages::TablePages;
 use self::routine::{Routines, StatementTriggers};
 pub use self::suspension::Suspensions;
 use crate::catalog::Catalog;
-use crate::plan::Subquery;
+use crate::logical::Footprint;
+use crate::plan::{PhysicalPlan, Subquery};
 use crate::settings::Settings;
 use crate::store::{Budget, Command, Store, Transaction, is_true_of};
 use crate::system::SessionRows;
@@ -160,6 +161,11 @@ pub struct Frame {
 }
 
 impl Frame {
+    /// Returns the frame of no statement.
+    pub fn idle(database: &Store) -> Frame {
+        Frame::new(database, Arc::default(), 0, Vec::new())
+    }
+
     pub fn new(
         database: &Store,
         subqueries: Arc<[Subquery]>,
@@ -188,6 +194,12 @@ impl Frame {
         }
     }
 
+    pub fn of(database: &Store, plan: &PhysicalPlan, footprint: &Footprint, values: Row) -> Frame {
+        let mut frame = Frame::new(database, plan.subqueries.clone(), footprint.slots, values);
+        frame.calls_volatile_routine = footprint.calls_volatile_routine;
+        frame
+    }
+
     /// Provides the rows that a plan reads from a slot.
     pub fn give_rows(&mut self, slot: usize, rows: Vec<Row>) -> Result<()> {
         rows.iter().try_for_each(|row| self.budget.take_row(row))?;
@@ -205,7 +217,7 @@ impl Context {
             must_restart: false,
             deferred: Deferred::default(),
             routines: Routines::default(),
-            frame: Frame::new(database, Arc::default(), 0, Vec::new()),
+            frame: Frame::idle(database),
             evaluations: 0,
         }
     }

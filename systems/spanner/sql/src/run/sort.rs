@@ -1,11 +1,12 @@
 //! Sorts, and FETCH FIRST WITH TIES.
 
-use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
+use spanner_values::{Comparison, Expr, Result, Row, Type};
 
 use super::operator::limit_and_offset;
 use super::spill::{Sorter, compare};
 use super::{Context, Operator};
 use crate::logical::SortKey;
+use crate::logical::predicates::is_volatile;
 use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
 
@@ -85,7 +86,7 @@ impl Operator {
         let Plan::Project(input, outputs) = &*projection.plan else { return };
         let Plan::Scan(scan) = &**input else { return };
         let (key, bound) = (keys[0], &worst[keys[0].column]);
-        if bound.is_null() || outputs.iter().any(|it| it.volatility() == Volatility::Volatile) {
+        if bound.is_null() || outputs.iter().any(is_volatile) {
             return;
         }
         let how = match (key.is_descending, keys.len()) {

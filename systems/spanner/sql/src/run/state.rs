@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use spanner_values::{Environment, Report, Result, Row, UNIX_EPOCH, fail};
+use spanner_values::{Environment, Report, Result, Row, code, fail};
 
 use super::channels::Channels;
 use super::define::OldNodes;
@@ -98,11 +98,19 @@ impl SessionState {
 
     /// Returns the node's time, in microseconds since 2000.
     pub fn clock(&self) -> i64 {
-        self.transaction.database.map.now().0 as i64 + UNIX_EPOCH
+        self.database.clock()
     }
 
     pub fn notify(&mut self, severity: &'static str, code: &'static str, message: String) {
         self.notices.push((severity, Report { code, message, ..Report::default() }));
+    }
+
+    pub fn warn(&mut self, code: &'static str, message: impl Into<String>) {
+        self.notify("WARNING", code, message.into());
+    }
+
+    pub fn inform(&mut self, message: String) {
+        self.notify("NOTICE", code::SUCCESS, message);
     }
 
     pub fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {

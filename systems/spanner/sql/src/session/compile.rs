@@ -189,7 +189,7 @@ impl Session {
     /// Returns the current plan of a portal. Its literals and the types of its parameters stay as
     /// they were when it was prepared.
     pub(super) fn compile_portal(&mut self, portal: &Portal) -> Result<Arc<Compiled>> {
-        let prepared = portal.prepared();
+        let prepared = &portal.prepared;
         let Some(told) = portal.described() else { return self.compile(prepared) };
         let compiled = self.compile_in(prepared, told.literal_context.as_ref())?;
         if compiled.parameters == told.parameters {

@@ -231,7 +231,7 @@ impl Session {
                 Control::SetConstraints(names, defers) => {
                     if self.block == Block::Fresh && is_last {
                         let message = "SET CONSTRAINTS can only be used in transaction blocks";
-                        self.context.notify("WARNING", code::NO_TRANSACTION, message.into());
+                        self.context.warn(code::NO_TRANSACTION, message);
                     }
                     self.context.set_constraints(names.as_deref(), *defers).await?;
                     Ok("SET CONSTRAINTS".into())
@@ -252,22 +252,15 @@ impl Session {
     async fn change_block(&mut self, control: &Control) -> Result<&'static str> {
         if let Control::Begin(tag, modes) = control {
             if std::mem::replace(&mut self.block, Block::Explicit) == Block::Explicit {
-                self.context.notify(
-                    "WARNING",
-                    code::ACTIVE_TRANSACTION,
-                    "there is already a transaction in progress".into(),
-                );
+                self.context
+                    .warn(code::ACTIVE_TRANSACTION, "there is already a transaction in progress");
             }
             return modes
                 .iter()
                 .try_for_each(|(name, value)| self.set(name, Some(value), true))
                 .map(|()| *tag);
         } else if !matches!(self.block, Block::Explicit | Block::Failed) {
-            self.context.notify(
-                "WARNING",
-                code::NO_TRANSACTION,
-                "there is no transaction in progress".into(),
-            );
+            self.context.warn(code::NO_TRANSACTION, "there is no transaction in progress");
         }
         if matches!(control, Control::Rollback) || self.block == Block::Failed {
             self.close(false);
@@ -286,7 +279,7 @@ impl Session {
         let modes = self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
         let tag =
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
-        self.open(portal.prepared())?;
+        self.open(&portal.prepared)?;
         self.block = Block::Explicit;
         let reads_past = matches!(self.context.transaction.mode, Mode::At(_));
         for (name, value) in modes {
@@ -306,7 +299,7 @@ impl Session {
         portal: &Portal,
         output: &mut Output<'_>,
     ) -> Result<()> {
-        let compiled = self.compile(portal.prepared())?;
+        let compiled = self.compile(&portal.prepared)?;
         output.describe(&compiled)?;
         let mut rows = Vec::new();
         if name == "all" {

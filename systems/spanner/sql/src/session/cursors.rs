@@ -89,7 +89,7 @@ impl Session {
         {
             return Err(Error::unsupported("SCROLL with a volatile function of a user"));
         }
-        portal.memory = Some(self.reserve(cursor.text.len())?);
+        portal.memory = Some(self.database.reserve(cursor.text.len())?);
         let time = self.context.statement_start;
         portal.declaration = Some(Declaration {
             origin: Origin { text: cursor.text.as_str().into(), time, is_from_sql: true },

@@ -106,7 +106,7 @@ impl Session {
         self.context.transaction.end_statement();
         self.context.transaction.buffer.end_command(Command::default());
         self.context.routines.end_statement();
-        self.context.frame = Frame::new(&self.database, Arc::default(), 0, Vec::new());
+        self.context.frame = Frame::idle(&self.database);
         self.context.state.sequences.release(&self.context.state.transaction.snapshot.catalog);
         if self.block == Block::Fresh {
             self.block = Block::Implicit;
@@ -388,17 +388,11 @@ impl Session {
 
     /// Notes what a plan uses, and sets up the state in which it runs.
     async fn begin_frame(&mut self, compiled: &Compiled, parameters: Vec<Value>) -> Result<()> {
-        let mut frame = Frame::new(
-            &self.database,
-            compiled.plan.subqueries.clone(),
-            compiled.footprint.slots,
-            parameters,
-        );
+        let mut frame = Frame::of(&self.database, &compiled.plan, &compiled.footprint, parameters);
         if let Work::Direct = compiled.plan.work {
             frame.parameter_types.clone_from(&compiled.parameters);
         }
         frame.is_row_by_row = compiled.is_row_by_row;
-        frame.calls_volatile_routine = compiled.footprint.calls_volatile_routine;
         let in_use =
             if compiled.footprint.calls_routines { &compiled.footprint.relations[..] } else { &[] };
         self.context.routines.begin_statement(in_use);
@@ -535,10 +529,8 @@ impl Session {
             }
             context.transaction.has_cursor = true;
             running.time = context.transaction.statement_time;
-            running.frame = Some(std::mem::replace(
-                &mut context.frame,
-                Frame::new(&self.database, Arc::default(), 0, Vec::new()),
-            ));
+            running.frame =
+                Some(std::mem::replace(&mut context.frame, Frame::idle(&self.database)));
         }
         Ok(match (output.verb, &running.tag) {
             (Some(verb), _) => Some(format!("{verb} {count}")),

@@ -34,7 +34,7 @@ impl Session {
             self.catalog_queries.clear();
             self.context.transaction.list_catalog().await?;
         }
-        let memory = self.reserve(parameters.iter().map(Value::size).sum())?;
+        let memory = self.database.reserve(parameters.iter().map(Value::size).sum())?;
         if let Some(listing) = &mut self.context.transaction.listing {
             if let Work::Query(plan) | Work::CopyOut(plan, _) = &compiled.plan.work
                 && compiled.footprint.relations.iter().all(|it| matches!(it, Relation::View(_)))

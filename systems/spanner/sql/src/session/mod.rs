@@ -34,7 +34,7 @@ use crate::login::{INVALID_AUTHORIZATION, needs_roles};
 use crate::prepared::{Compiled, Prepared};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
-use crate::store::{Budget, Isolation, Signal, Transaction};
+use crate::store::{Isolation, Signal, Transaction};
 use crate::{Client, Column, Database, Encoding, Message, Status, Task};
 
 /// The most prepared statements, portals or savepoints of a session.
@@ -172,7 +172,8 @@ impl Session {
             }
             // The sessions of a node share the plans of short texts.
             let is_own = !name.is_empty() && text.len() > MAX_SHARED_TEXT;
-            let memory = is_own.then(|| self.reserve(PLAN_FACTOR * text.len())).transpose()?;
+            let memory =
+                is_own.then(|| self.database.reserve(PLAN_FACTOR * text.len())).transpose()?;
             let prepared = self.cached(text, self.types_with_oids(types)?)?;
             // The columns of `*` must be current, since the client is about to learn them.
             self.prepare(name, prepared, !name.is_empty() || text.contains('*')).await?;
@@ -207,7 +208,8 @@ impl Session {
             }
             let bytes =
                 || values.iter().map(|it| it.as_ref().map_or(0, Bytes::len) + size_of::<Value>());
-            let memory = (!portal.is_empty()).then(|| self.reserve(bytes().sum())).transpose()?;
+            let memory =
+                (!portal.is_empty()).then(|| self.database.reserve(bytes().sum())).transpose()?;
             let formats = expand(formats, values.len())?;
             let sent = SentValues { values, are_binary: formats, encoding: self.encoding() };
             if !described.compiled.type_calls.is_empty() {
@@ -269,7 +271,7 @@ impl Session {
             let is_failed = self.block == Block::Failed;
             return self.settle(Err(if is_failed { aborted() } else { undefined_portal(portal) }));
         };
-        if let Err(error) = self.check_accepts(taken.prepared()) {
+        if let Err(error) = self.check_accepts(&taken.prepared) {
             // It can go on after ROLLBACK TO.
             self.portals.insert(portal.into(), taken);
             return self.settle(Err(error));
@@ -430,12 +432,6 @@ impl Session {
         let columns = compiled.columns(formats);
         columns.iter().flatten().try_for_each(|column| self.encoding().check(&column.name))?;
         Ok(columns)
-    }
-
-    /// Counts memory that outlasts a message, until the result is dropped.
-    fn reserve(&self, bytes: usize) -> Result<Budget> {
-        let mut budget = self.database.budget(self.database.limits.statement_bytes);
-        budget.take(bytes).map(|()| budget)
     }
 
     fn start_message(&mut self) {

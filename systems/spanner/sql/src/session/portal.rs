@@ -71,17 +71,14 @@ impl Portal {
     /// Computes the remaining rows of a portal that has started, and ends its query.
     pub async fn store_rows(&mut self, context: &mut Context) -> Result<()> {
         let Some(mut running) = self.running.take() else { return Ok(()) };
-        let database = &context.transaction.database;
-        let mut frame =
-            running.frame.unwrap_or_else(|| Frame::new(database, Arc::default(), 0, Vec::new()));
-        let mut memory = database.budget(database.limits.statement_bytes);
+        let mut frame = running.frame.unwrap_or_else(|| Frame::idle(&context.database));
         std::mem::swap(&mut frame, &mut context.frame);
         let time = std::mem::replace(&mut context.transaction.statement_time, running.time);
         let rows = running.rows.spool(context).await;
         context.transaction.statement_time = time;
         self.stored_locks = std::mem::replace(&mut context.frame, frame).locked_ahead;
         let rows = rows?;
-        memory.take(rows.bytes())?;
+        let memory = context.database.reserve(rows.bytes())?;
         let skipped = running.passed as i64;
         let position = skipped + i64::from(running.is_done);
         self.stored = Some(StoredRows { skipped, rows, position, _memory: memory });
@@ -122,10 +119,6 @@ impl Portal {
             return frame.locked_ahead.renew(context).await;
         }
         self.stored_locks.renew(context).await
-    }
-
-    pub fn prepared(&self) -> &Prepared {
-        &self.prepared
     }
 
     /// Returns the types and the values of the parameters that the client has bound.

@@ -161,6 +161,7 @@ impl Transaction {
     /// Fails if the transaction has lost a lock. At the weaker levels no other read finds that out.
     pub async fn confirm_kept_locks(&mut self) -> Result<()> {
         if self.has_locks {
+            // A call without reads does nothing else.
             let view = View::Locked(self.id, Lock::Shared);
             self.call_read(view, self.snapshot.known, Vec::new()).await?.map_err(refusal_error)?;
         }

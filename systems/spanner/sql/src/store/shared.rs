@@ -17,6 +17,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use spanner_keys::{SessionNumber, Timestamp};
+use spanner_values::{Result, UNIX_EPOCH};
 
 use super::slots::Slots;
 use super::{Budget, PAGE_ROWS, Signal, Snapshot};
@@ -231,6 +232,17 @@ impl Store {
 
     pub(crate) fn budget(&self, limit: usize) -> Budget {
         Budget::new(limit, &self.memory, self.limits.node_bytes)
+    }
+
+    /// Counts memory against the limit of a statement, until the result is dropped.
+    pub(crate) fn reserve(&self, bytes: usize) -> Result<Budget> {
+        let mut budget = self.budget(self.limits.statement_bytes);
+        budget.take(bytes).map(|()| budget)
+    }
+
+    /// Returns the node's time as a value of `timestamptz`.
+    pub(crate) fn clock(&self) -> i64 {
+        self.map.now().0 as i64 + UNIX_EPOCH
     }
 
     /// Appends a unique identifier for a row without a primary key. They grow with time.

@@ -208,12 +208,7 @@ impl Transaction {
     /// Fails if it has lost a lock, because its earlier reads may then be older than its catalog.
     pub async fn confirm_locks(&mut self) -> Result<()> {
         self.lock_reads().await?;
-        if self.has_locks && self.mode == Mode::Locking {
-            // A call without reads does nothing else.
-            let view = View::Locked(self.id, Lock::Shared);
-            self.call_read(view, self.snapshot.known, Vec::new()).await?.map_err(refusal_error)?;
-        }
-        Ok(())
+        if self.mode == Mode::Locking { self.confirm_kept_locks().await } else { Ok(()) }
     }
 
     /// Returns the latest catalog that the transaction knows, without its own changes.

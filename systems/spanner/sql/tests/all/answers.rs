@@ -7,7 +7,7 @@ mod values;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use crate::client::{TestMap, node, run};
+use crate::client::{TestMap, node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: &[&str] = &[
@@ -49,12 +49,7 @@ fn statements() -> impl Iterator<Item = &'static str> {
 #[test]
 fn answers_are_those_of_postgresql() {
     for transcript in TRANSCRIPTS {
-        let (mut session, mut expected) = (node(&Arc::default()), transcript.lines().peekable());
-        while let Some(statement) = expected.next() {
-            let lines: Vec<_> =
-                std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';'))).collect();
-            assert_eq!(run(&mut session, statement), lines.join("\n"), "{statement}");
-        }
+        replay(&mut node(&Arc::default()), transcript);
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use spanner_keys::{Request, Timestamp, Write};
 use spanner_sql::{CATALOG_END, Database, Limits, Map, Session};
 
-use crate::client::{TestMap, news, run, wait};
+use crate::client::{TestMap, news, replay, run, wait};
 
 fn log_in(node: &Database, user: &str, database: &str, process_id: i32) -> Session {
     let id = process_id.to_string();
@@ -115,12 +115,7 @@ fn a_query_that_is_repeated_for_a_new_catalog_ends_no_further_session() {
 fn answers_are_those_of_postgresql() {
     let node = Database::new(Arc::new(TestMap::default()), Limits::default());
     let mut session = log_in(&node, "postgres", "postgres", 1);
-    let mut expected = include_str!("../backends.txt").lines().peekable();
-    while let Some(statement) = expected.next() {
-        let lines =
-            Vec::from_iter(std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';'))));
-        assert_eq!(run(&mut session, statement), lines.join("\n"), "{statement}");
-    }
+    replay(&mut session, include_str!("../backends.txt"));
     for (text, error) in [
         ("select 1; create database x", "1\nERROR:  25001"),
         ("create database x; select 1", "ERROR:  25001"),

@@ -247,3 +247,25 @@ pub fn news(session: &mut Session) -> String {
     wait(session.send_news(&mut lines)).unwrap();
     lines.0.join("\n")
 }
+
+/// Returns each statement of a transcript, with its answer.
+pub fn exchanges(transcript: &str) -> impl Iterator<Item = (&str, String)> {
+    let mut lines = transcript.lines().peekable();
+    std::iter::from_fn(move || {
+        let statement = lines.next()?;
+        let answer = std::iter::from_fn(|| lines.next_if(|it| !it.ends_with(';')));
+        Some((statement, Vec::from_iter(answer).join("\n")))
+    })
+}
+
+/// Runs the statements of a transcript, and compares their answers.
+pub fn replay(session: &mut Session, transcript: &str) {
+    let mut differences = Vec::new();
+    for (statement, wanted) in exchanges(transcript) {
+        let found = run(session, statement);
+        if found != wanted {
+            differences.push(format!("{statement}\n  wanted {wanted:?}\n  found  {found:?}"));
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+}

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use spanner_keys::{Read, Refusal, Request, Response, Timestamp};
 use spanner_sql::{Database, Limits, Map, MemoryMap, Session, Sizes, Task};
 
-use crate::client::{connect, run, wait};
+use crate::client::{connect, exchanges, run, wait};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPT: &str = include_str!("../plans.txt");
@@ -121,14 +121,8 @@ fn answers_are_those_of_postgresql_with_and_without_statistics() {
         }
         let map = Arc::new(MemoryMap::default());
         let mut session = connect(&Database::with_sizes(map, Limits::default(), sizes));
-        let mut expected = TRANSCRIPT.lines().peekable();
-        while let Some(statement) = expected.next() {
-            let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
-            assert_eq!(
-                run(&mut session, statement),
-                Vec::from_iter(lines).join("\n"),
-                "{statement}"
-            );
+        for (statement, answer) in exchanges(TRANSCRIPT) {
+            assert_eq!(run(&mut session, statement), answer, "{statement}");
             if is_analyzed {
                 assert_eq!(run(&mut session, "analyze"), "ANALYZE");
             }

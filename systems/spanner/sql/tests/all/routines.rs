@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use spanner_keys::Refusal;
 use spanner_sql::{Database, Limits, Session};
 
-use crate::client::{TestMap, connect, node, run};
+use crate::client::{TestMap, connect, node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: [&str; 7] = [
@@ -41,13 +41,7 @@ fn on_large_stack(test: impl FnOnce() + Send + 'static) {
 #[test]
 fn answers_are_those_of_postgresql() {
     for transcript in TRANSCRIPTS {
-        let mut session = node(&Arc::default());
-        let mut expected = transcript.lines().peekable();
-        while let Some(statement) = expected.next() {
-            let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
-            let lines = Vec::from_iter(lines).join("\n");
-            assert_eq!(run(&mut session, statement), lines, "{statement}");
-        }
+        replay(&mut node(&Arc::default()), transcript);
     }
 }
 

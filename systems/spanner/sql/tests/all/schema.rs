@@ -8,7 +8,7 @@ use bytes::Bytes;
 use spanner_keys::{Read, Request, Response, Scan, Span, Timestamp, View, Write};
 use spanner_sql::{CATALOG_END, Database, Limits, Map, Session};
 
-use crate::client::{Lines, TestMap, connect, node, run, wait};
+use crate::client::{Lines, TestMap, connect, node, replay, run, wait};
 use crate::transactions::two_nodes;
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
@@ -44,12 +44,7 @@ fn definitions_have_the_outcomes_that_they_have_in_postgresql() {
     for transcript in TRANSCRIPTS {
         let map = Arc::default();
         let mut session = node(&map);
-        let mut expected = transcript.lines().peekable();
-        while let Some(statement) = expected.next() {
-            let lines =
-                Vec::from_iter(std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';'))));
-            assert_eq!(run(&mut session, statement), lines.join("\n"), "{statement}");
-        }
+        replay(&mut session, transcript);
         let all = "select count(*), max(oid) from (select oid from pg_class union all \
             select oid from pg_type union all select oid from pg_roles) s";
         assert_eq!(

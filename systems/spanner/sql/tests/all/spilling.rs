@@ -4,7 +4,7 @@ use std::io;
 
 use spanner_sql::{Limits, MemoryFiles, Session, Task, TemporaryFile, TemporaryFiles};
 
-use crate::client::{run, run_with_input, spilling};
+use crate::client::{replay, run, run_with_input, spilling};
 
 /// Keys repeat, are skewed, are NULL, and are equal without being identical.
 const TABLES: &str = "
@@ -99,15 +99,7 @@ fn answers_without_any_memory_are_those_of_postgresql() {
         include_str!("../routines/triggers.txt"),
     ] {
         let mut session = spilling(MemoryFiles::new(u64::MAX), Limits::default(), Some(0));
-        let mut expected = transcript.lines().peekable();
-        while let Some(statement) = expected.next() {
-            let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
-            assert_eq!(
-                run(&mut session, statement),
-                Vec::from_iter(lines).join("\n"),
-                "{statement}"
-            );
-        }
+        replay(&mut session, transcript);
     }
 }
 

@@ -6,23 +6,12 @@ use std::sync::atomic::Ordering::SeqCst;
 use spanner_keys::{Request, Timestamp, Write};
 use spanner_sql::{Database, Limits, Map};
 
-use crate::client::{TestMap, node, run, wait};
+use crate::client::{TestMap, node, replay, run, wait};
 use crate::schema::stored_catalog;
 
 /// Compares with the output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 pub fn follow(transcript: &str) {
-    let mut session = node(&Arc::default());
-    let mut expected = transcript.lines().peekable();
-    let mut differences = Vec::new();
-    while let Some(statement) = expected.next() {
-        let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
-        let wanted = Vec::from_iter(lines).join("\n");
-        let found = run(&mut session, statement);
-        if found != wanted {
-            differences.push(format!("{statement}\n  wanted {wanted:?}\n  found  {found:?}"));
-        }
-    }
-    assert!(differences.is_empty(), "{}", differences.join("\n"));
+    replay(&mut node(&Arc::default()), transcript);
 }
 
 #[test]

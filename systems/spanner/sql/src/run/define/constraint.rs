@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Constraint};
-use spanner_values::{Error, Expr, Result, Type, Value, error, fail};
+use spanner_values::{Error, Expr, Result, Value, error, fail};
 
 use super::decoded;
 use super::index::Purpose;
@@ -257,12 +257,6 @@ impl Context {
             comment: None,
         };
         self.edit_table(table.oid, |it| it.checks.push(check)).map(|_| name)
-    }
-
-    fn check_condition(&self, table: &Table, expr: &ast::Expr) -> Result<Expr> {
-        self.bind(|it| {
-            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
-        })
     }
 
     /// Fails with an error if a condition is false for any row.

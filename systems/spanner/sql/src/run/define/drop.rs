@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use spanner_syntax::ast::{Name, ObjectKind, Operation};
-use spanner_values::{Result, code, error, fail};
+use spanner_values::{Result, error, fail};
 
 use super::is_relation;
 use crate::catalog::{ForeignKey, Index, Relation, Sequence, Table, View, index_prefix, privilege};
@@ -210,11 +210,7 @@ impl Context {
                     child.name
                 )));
             }
-            self.notify(
-                "NOTICE",
-                code::SUCCESS,
-                format!("truncate cascades to table \"{}\"", child.name),
-            );
+            self.inform(format!("truncate cascades to table \"{}\"", child.name));
             named.push(child.oid);
             oids.extend(family(child.oid));
         }
@@ -273,7 +269,7 @@ impl SessionState {
                 .with_detail(format!("{dependent} depends on it."))
                 .with_hint("Use DROP ... CASCADE to drop the dependent objects too."));
         }
-        self.notify("NOTICE", code::SUCCESS, format!("drop cascades to {dependent}"));
+        self.inform(format!("drop cascades to {dependent}"));
         Ok(())
     }
 }

@@ -123,7 +123,7 @@ impl SessionState {
         }
         let (code, verb) =
             if is_granted { (NOT_GRANTED, "granted") } else { (NOT_REVOKED, "revoked") };
-        self.notify("WARNING", code, format!("no privileges were {verb} for \"{}\"", target.name));
+        self.warn(code, format!("no privileges were {verb} for \"{}\"", target.name));
         Ok(false)
     }
 }

@@ -1,7 +1,7 @@
 //! Adds indexes, and fills them.
 
 use spanner_syntax::ast::{self, Alteration, Definition, Name, ObjectKind};
-use spanner_values::{Collation, Error, Expr, Result, Type, Volatility, code, fail};
+use spanner_values::{Collation, Error, Expr, Result, Type, Volatility, fail};
 
 use super::decoded;
 use super::inheritance::index_in;
@@ -87,7 +87,7 @@ impl Context {
         if !method.has_entries() {
             let name = method.name();
             let message = format!("a {name} index has no entries here, so queries scan the table");
-            self.notify("NOTICE", code::SUCCESS, message);
+            self.inform(message);
         }
         Ok(())
     }

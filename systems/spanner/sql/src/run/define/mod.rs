@@ -418,6 +418,12 @@ impl SessionState {
         Ok(bound)
     }
 
+    fn check_condition(&self, table: &Table, expr: &ast::Expr) -> Result<Expr> {
+        self.bind(|it| {
+            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
+        })
+    }
+
     /// Returns the text under which an expression is stored.
     fn deparse(&self, table: &Table, expr: &Expr) -> Result<String> {
         self.deparse_over(&table.quoted_columns(), expr)

@@ -209,7 +209,7 @@ impl SessionState {
         let message = format!(
             "every user now needs a role, so \"{user}\" has got one with SUPERUSER and {password}"
         );
-        self.notify("WARNING", code::WARNING, message);
+        self.warn(code::WARNING, message);
     }
 
     /// Prepares for a role that takes a name, which must be free.
@@ -294,7 +294,7 @@ impl SessionState {
                 "\"{name}\" still logs in with its password in the users file. {option} takes \
                  effect once the user is removed from that file"
             );
-            self.notify("WARNING", code::WARNING, message);
+            self.warn(code::WARNING, message);
         }
     }
 
@@ -340,14 +340,14 @@ impl SessionState {
             ));
         } else if is_granted && is_member {
             let message = format!("{title} is already a member of role \"{}\"", object.name);
-            self.notify("NOTICE", code::SUCCESS, message);
+            self.inform(message);
         } else if is_granted {
             self.edit_role(member, |it| it.member_of.push(role));
         } else if is_member {
             self.edit_role(member, |it| it.member_of.retain(|other| *other != role));
         } else {
             let message = format!("{title} is not a member of role \"{}\"", object.name);
-            self.notify("WARNING", code::WARNING, message);
+            self.warn(code::WARNING, message);
         }
         Ok(())
     }

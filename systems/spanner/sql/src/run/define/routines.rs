@@ -11,13 +11,12 @@ use spanner_values::{
 };
 
 use super::grants::Target;
-use crate::bind::check_body;
+use crate::bind::{check_body, without_position};
 use crate::catalog::{
     Direction, Kind, Language, Object, Parameter, Routine, TRIGGER_TYPE, Table, is_polymorphic,
     privilege, type_with_oid,
 };
 use crate::plan;
-use crate::run::routine::without_position;
 use crate::run::{Context, SessionState};
 use crate::settings::{is_identity, spelling};
 

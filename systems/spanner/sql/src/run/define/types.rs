@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Alteration, Constraint, Name};
-use spanner_values::{Enumeration, Error, LabelPlace, Result, Type, code, fail, quote_name};
+use spanner_values::{Enumeration, Error, LabelPlace, Result, code, fail, quote_name};
 
 use super::constraint::{check_free, undefined_constraint};
 use crate::catalog::{Check, Class, Domain, Kind, Object, Table};
@@ -125,9 +125,7 @@ impl SessionState {
         let name =
             name.map_or_else(|| self.choose_name(table, &[], "check"), |it| Ok(it.into()))?;
         check_free(table, &name)?;
-        let expr = self.bind(|it| {
-            it.over_table(table, expr).and_then(|typed| it.require(typed, Type::Bool, "CHECK"))
-        })?;
+        let expr = self.check_condition(table, expr)?;
         let text = self.deparse_over(&["VALUE".into()], &expr)?;
         table.checks.push(Check { oid: self.new_oid(), name, text, ..Check::default() });
         Ok(())

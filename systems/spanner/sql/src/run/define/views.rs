@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{Definition, Name, Statement, StorageParameters};
-use spanner_values::{Error, Result, code, fail};
+use spanner_values::{Error, Result, fail};
 
 use super::create::columns_of;
 use super::places::Place;
@@ -202,7 +202,7 @@ impl SessionState {
         };
         if name.schema.is_none() {
             let message = format!("view \"{}\" will be a temporary view", name.name);
-            self.notify("NOTICE", code::SUCCESS, message);
+            self.inform(message);
         } else if self.creation_schema(name.schema.as_deref())? != temporary {
             fail!(TABLE_DEFINITION, "cannot create temporary relation in non-temporary schema");
         }

@@ -7,8 +7,9 @@ use spanner_values::{Result, RoutineCall, Row, Series, Type, Value, Volatility, 
 
 use super::CALL_LEVELS;
 use super::activation::Activation;
-use super::instance::{Variant, without_position};
+use super::instance::Variant;
 use crate::Task;
+use crate::bind::without_position;
 use crate::catalog::{
     Declared, Element, Language, Object, Routine, RowType, Table, is_polymorphic, privilege,
 };

@@ -9,7 +9,7 @@ use spanner_syntax::{Heading, parse_procedural, parse_sql_body};
 use spanner_values::{Error, Result, Type, fail};
 
 use super::plans::NestedPlan;
-use crate::bind::{Binder, heading};
+use crate::bind::{Binder, heading, without_position};
 use crate::catalog::{
     Catalog, Declared, Derivation, Element, Language, Namespace, Object, PG_CATALOG, Table,
 };
@@ -93,7 +93,7 @@ impl Context {
         if !routine.is_standard {
             heading.hidden_types = names.hidden_types();
         }
-        let memory = self.body_memory(&routine.body)?;
+        let memory = self.database.reserve(PLAN_FACTOR * routine.body.len())?;
         let (title, program) = match routine.language {
             Language::Sql => (
                 format!("SQL function \"{}\"", object.name),
@@ -129,7 +129,7 @@ impl Context {
     /// Returns the instance of a DO.
     pub(super) fn inline_instance(&mut self, body: &str) -> Result<Arc<Instance>> {
         self.check_language_settings()?;
-        let memory = self.body_memory(body)?;
+        let memory = self.database.reserve(PLAN_FACTOR * body.len())?;
         let name = "inline_code_block".into();
         let hidden_types = self.current_names().hidden_types();
         let heading =
@@ -194,12 +194,6 @@ impl Context {
         Ok(())
     }
 
-    fn body_memory(&self, body: &str) -> Result<Budget> {
-        let database = &self.transaction.database;
-        let mut memory = database.budget(database.limits.statement_bytes);
-        memory.take(PLAN_FACTOR * body.len()).map(|()| memory)
-    }
-
     fn cache(&mut self) -> &mut Cache {
         let catalog = &self.state.transaction.snapshot.catalog;
         let cache = &mut self.routines.cache;
@@ -219,12 +213,6 @@ impl SessionState {
         }
         self.update_names()
     }
-}
-
-/// Removes the position of an error, which is not one in the client's text.
-pub fn without_position(mut error: Error) -> Error {
-    error.position = None;
-    error
 }
 
 /// Adds the types of the variables that a program declares, in a call with this collation.

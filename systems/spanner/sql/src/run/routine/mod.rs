@@ -33,7 +33,6 @@ use spanner_values::{Report, Result, error};
 
 pub use self::deferred::{DeferredMark, DeferredTriggers};
 use self::instance::Cache;
-pub use self::instance::without_position;
 pub use self::triggers::{Event, Firing, StatementTriggers};
 use crate::catalog::Relation;
 use crate::run::{Context, Suspensions};

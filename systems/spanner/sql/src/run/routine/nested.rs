@@ -81,15 +81,9 @@ impl Context {
         if plan.footprint.takes_locks {
             self.begin_nested_write().await?;
         }
-        let database = &self.transaction.database;
-        let mut frame = Frame::new(
-            database,
-            plan.physical.subqueries.clone(),
-            plan.footprint.slots,
-            nested.parameters,
-        );
+        let mut frame =
+            Frame::of(&self.database, &plan.physical, &plan.footprint, nested.parameters);
         frame.is_row_by_row = plan.is_row_by_row;
-        frame.calls_volatile_routine = plan.footprint.calls_volatile_routine;
         for (slot, number) in &plan.table_slots {
             frame.give_rows(*slot, nested.tables[*number].rows.to_vec())?;
         }

@@ -5,8 +5,8 @@ use spanner_syntax::ast::program::{FragmentId, Source};
 use spanner_values::{Error, Result, Type, Value, fail};
 
 use super::activation::Activation;
-use super::instance::without_position;
 use super::nested::{Nested, Outcome, Wanted};
+use crate::bind::without_position;
 use crate::catalog::Declared;
 use crate::run::Context;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::client::{node, run};
+use crate::client::{node, replay, run};
 
 #[test]
 fn expressions_keep_their_answers() {
@@ -50,17 +50,7 @@ fn an_index_can_hold_the_text_of_a_time() {
 /// Runs the statements of a transcript that an earlier release has answered.
 #[test]
 fn statements_keep_their_answers() {
-    let mut session = node(&Arc::default());
-    let mut lines = include_str!("../../released.txt").lines().peekable();
-    let mut wrong = Vec::new();
-    while let Some(statement) = lines.next() {
-        let expected = std::iter::from_fn(|| lines.next_if(|it| !it.ends_with(';')));
-        let answer = run(&mut session, statement);
-        if answer != Vec::from_iter(expected).join("\n") {
-            wrong.push(format!("{statement} {answer}"));
-        }
-    }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    replay(&mut node(&Arc::default()), include_str!("../../released.txt"));
 }
 
 #[test]
