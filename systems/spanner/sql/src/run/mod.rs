@@ -102,7 +102,8 @@ const MAX_TURN: u64 = 5_000;
 /// The evaluations between two readings of the clock, which costs as much as a simple one.
 const CLOCK_PERIOD: u64 = 16;
 
-/// The state in which plans run. It is a [`SessionState`] too.
+/// The state in which plans run. It dereferences to its [`SessionState`], and a function
+/// that borrows two fields of that at once names `state`.
 pub struct Context {
     pub state: SessionState,
     /// The modes of a block that has failed.

@@ -1,4 +1,4 @@
-//! The state of a session that needs no running statement.
+//! The state of a session, without its running plans and routines.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,7 +5,7 @@ use spanner_values::{Row, Type, Value, quote_literal, quote_name};
 use super::Names;
 use super::definitions::expression;
 use super::privileges::acl;
-use super::standard::{database, is_shown};
+use super::standard::{database, is_shown, word};
 use crate::bind::analyze_body;
 use crate::catalog::{
     Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, TypeOid,
@@ -273,8 +273,4 @@ fn standard_type(names: &Names, oid: u32) -> Row {
         _ => (names.data_type_name(oid), "pg_catalog", names.data_type_name(oid)),
     };
     row![kind, database(names), schema, name]
-}
-
-fn word(truth: bool) -> &'static str {
-    if truth { "YES" } else { "NO" }
 }

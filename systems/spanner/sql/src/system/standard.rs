@@ -354,6 +354,6 @@ fn table_path(names: &Names, table: &Table) -> Row {
     path(names, &table.properties, &table.name)
 }
 
-fn word(is_true: bool) -> &'static str {
+pub fn word(is_true: bool) -> &'static str {
     if is_true { "YES" } else { "NO" }
 }

@@ -390,7 +390,7 @@ impl Expr {
         }
     }
 
-    /// Returns whether it has a cast to or from text whose result depends on the [`Styles`].
+    /// Returns whether it has a cast to or from text whose result depends on the styles.
     ///
     /// An index can hold such a cast. Its entries, like the filters of replicas, must be computed
     /// in the default styles, and so serve only the sessions that have those styles.
@@ -398,7 +398,7 @@ impl Expr {
         self.contains(&mut |part| part.is_styled_cast())
     }
 
-    /// Returns whether it is itself a cast whose result depends on the [`Styles`].
+    /// Returns whether it is itself a cast whose result depends on the [`crate::Styles`].
     pub fn is_styled_cast(&self) -> bool {
         use Type::{Date, Interval, Timestamp, TimestampTz};
         let Expr::Cast(from, to, _) = self else { return false };
@@ -418,7 +418,7 @@ impl Expr {
         function.name == "json_build_object" && shape.columns.iter().all(|it| is_plain(it.1))
     }
 
-    /// Returns how much the result can vary for the same row and the same [`Styles`]. It does not
+    /// Returns how much the result can vary for the same row and the same styles. It does not
     /// look into subqueries.
     pub fn volatility(&self) -> Volatility {
         let is_fixed = |ty: &Type| {

@@ -1,4 +1,4 @@
-//! JSON. A `json` is a text that was checked, and a `jsonb` is a tree.
+//! A `jsonb`, which is a tree. A `json` is only a text that was checked.
 
 pub(crate) mod reader;
 pub(crate) mod stored;
