@@ -14,7 +14,6 @@ use super::{Analysis, Binder, Literals, Variables, neutral_environment};
 use crate::catalog::{
     Catalog, Declared, Element, Language, Namespace, Object, Routine, SUPERUSER, TRIGGER_TYPE,
 };
-use crate::logical::LogicalPlan;
 
 /// The variables of a trigger function, after FOUND.
 const TRIGGER_VARIABLES: [(&str, Type); 12] = [
@@ -34,16 +33,14 @@ const TRIGGER_VARIABLES: [(&str, Type); 12] = [
 
 /// Returns the objects and the columns that the names in a stored body mean.
 pub fn analyze_body(stored: &Arc<Namespace>, object: &Object) -> Result<Analysis> {
-    check_body(stored, &neutral_environment(stored.clone()), object, |_, _| Ok(()))
+    bind_body(stored, &neutral_environment(stored.clone()), object)
 }
 
 /// Binds the body of a routine, and returns the objects and the columns that its names mean.
-/// `check` gets the logical plan of each statement.
-pub fn check_body(
+pub fn bind_body(
     names: &Arc<Namespace>,
     environment: &Environment,
     object: &Object,
-    check: fn(LogicalPlan, &Environment) -> Result<()>,
 ) -> Result<Analysis> {
     let routine = object.routine().expect("It is a routine.");
     let (mut heading, types) = heading(&names.catalog, object, routine, None)?;
@@ -72,8 +69,7 @@ pub fn check_body(
             widths: routine.widths.clone(),
             ..Variables::default()
         });
-        let work = binder.statement(statement)?.work;
-        check(binder.finish(work), environment)?;
+        binder.statement(statement)?;
         literals = binder.literals.unwrap_or_default();
         columns.extend(binder.read_columns);
     }

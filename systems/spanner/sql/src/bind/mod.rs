@@ -54,7 +54,7 @@ use crate::logical::{
     Work,
 };
 
-pub use body::{analyze_body, check_body, heading, without_position};
+pub use body::{analyze_body, bind_body, heading, without_position};
 pub use conditions::{condition_columns, condition_reads};
 pub use declared::DeclaredParameters;
 pub use derivation::without_collate;

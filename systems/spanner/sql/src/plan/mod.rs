@@ -73,11 +73,6 @@ pub fn plan(
     Ok(PhysicalPlan { work, subqueries: subqueries.into_all(), basis, depends_on_styles })
 }
 
-/// Fails if the planner refuses a statement that a definition is about to store.
-pub fn check(logical: LogicalPlan, environment: &Environment) -> Result<()> {
-    plan(logical, environment, &Statistics::default()).map(drop)
-}
-
 /// Plans a FROM clause that has no subquery, without statistics.
 pub fn plan_rows(mut from: FromClause, environment: &Environment) -> Result<Arc<Plan>> {
     rewrite::from_clause(&mut from);

@@ -11,12 +11,11 @@ use spanner_values::{
 };
 
 use super::grants::Target;
-use crate::bind::{check_body, without_position};
+use crate::bind::{bind_body, without_position};
 use crate::catalog::{
     Direction, Kind, Language, Object, Parameter, Routine, TRIGGER_TYPE, Table, is_polymorphic,
     privilege, type_with_oid,
 };
-use crate::plan;
 use crate::run::{Context, SessionState};
 use crate::settings::{is_identity, spelling};
 
@@ -178,8 +177,7 @@ impl SessionState {
         let names = self.namespace();
         let environment = Environment { names: names.clone(), ..self.environment.clone() };
         let object = Object::new(0, name, Kind::Routine(routine.clone().into()));
-        let analysis =
-            check_body(&names, &environment, &object, plan::check).map_err(without_position)?;
+        let analysis = bind_body(&names, &environment, &object).map_err(without_position)?;
         let mut without_path = names.stored();
         Arc::make_mut(&mut without_path).scope.path.clear();
         let read = analysis.columns.iter().filter_map(|it| names.catalog.table(it.0).ok());

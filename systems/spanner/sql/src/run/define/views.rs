@@ -12,8 +12,9 @@ use crate::catalog::{
     CheckOption, Column, Derivation, Namespace, Relation, SUPERUSER, Table, View,
 };
 use crate::logical::Work;
-use crate::plan;
+use crate::plan::plan;
 use crate::run::SessionState;
+use crate::statistics::Statistics;
 
 impl SessionState {
     pub(super) fn create_view(
@@ -173,8 +174,8 @@ impl SessionState {
             binder.keeps_collate = false;
             binder.literals = Some(Literals::default());
             let columns = columns_of(&binder.settled_query(&query)?.fields, aliases)?;
-            // The view's own FROM clause is planned only with the query that reads it.
-            plan::check(binder.finish(Work::Direct), binder.environment)?;
+            // The planner may refuse a subquery. The view's own FROM waits for its readers.
+            plan(binder.finish(Work::Direct), binder.environment, &Statistics::default())?;
             let literals = binder.literals.take().unwrap_or_default();
             let text = literals.freeze(text, &binder.names.stored(), binder.environment)?;
             let mut uses = Vec::from_iter(
