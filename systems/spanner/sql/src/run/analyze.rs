@@ -3,11 +3,11 @@
 use spanner_syntax::ast::Name;
 use spanner_values::{Result, code};
 
-use super::Context;
+use super::SessionState;
+use crate::catalog::layout;
 use crate::statistics::sample_table;
-use crate::system;
 
-impl Context {
+impl SessionState {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
     /// ANALYZE has work to do. Without names, it covers all tables.
     pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {
@@ -18,7 +18,7 @@ impl Context {
             match visible.find(name) {
                 Ok((_, oid)) => tables.extend(catalog.family(oid)),
                 // A system table has no stored rows.
-                Err(_) if system::find(name.schema.as_deref(), &name.name).is_some() => {}
+                Err(_) if layout::find(name.schema.as_deref(), &name.name).is_some() => {}
                 Err(error) => return Err(error),
             }
         }
@@ -28,14 +28,14 @@ impl Context {
         if !tag.ends_with("ANALYZE") {
             return Ok(tag.into());
         }
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         for table in tables.iter().filter(|it| !it.is_partitioned()) {
             let scan = sample_table(&*database.map, self.transaction.id.session, table);
             match self.transaction.race(Box::pin(scan)).await? {
                 Ok(figures) => database.statistics.record(table.oid, figures, database.map.now()),
                 Err(error) => {
                     let message = format!("skipping \"{}\": {}", table.name, error.message);
-                    self.notify("WARNING", code::WARNING, message);
+                    self.warn(code::WARNING, message);
                 }
             }
         }

@@ -114,7 +114,7 @@ impl Context {
             }
             match self.prune(family, member, &scan.paths[place], row).await {
                 Ok(kept) => waiting.extend(kept.into_iter().rev()),
-                // The scan fails too if it tests that term on any row.
+                // The scan fails too if it tests that predicate on any row.
                 Err(error) if is_data_error(&error) => {
                     waiting.extend(member.partitions.iter().rev())
                 }
@@ -172,7 +172,8 @@ impl Context {
             }
             _ => true,
         };
-        self.tick(parent.partitions.len() * ranges.len() / self.transaction.page_rows()).await?;
+        let work = parent.partitions.len() * ranges.len() / self.transaction.page_rows();
+        self.tick(work).await?;
         Ok(parent.partitions.iter().copied().filter(may_hold).collect())
     }
 

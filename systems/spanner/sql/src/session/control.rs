@@ -10,13 +10,13 @@ use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, 
 
 use super::output::Output;
 use super::portal::{Arguments, Portal};
-use super::source::Source;
-use super::{Prepared, Session, check_count, undefined_portal};
+use super::{Session, check_count, undefined_portal};
 use crate::Task;
-use crate::database::lock;
+use crate::prepared::{Prepared, Source};
 use crate::run::{Checkpoint, Deferred, duplicate_error, release};
 use crate::settings::{self, is_identity, parse_isolation};
 use crate::store::{Isolation, Mode, Transaction, refusal_error};
+use crate::sync::lock;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Block {
@@ -59,7 +59,7 @@ impl Session {
             if self.inherited_age.is_some() {
                 context.transaction.lock_reads_briefly();
             }
-            context.transaction.set_isolation(context.settings.isolation());
+            context.state.transaction.set_isolation(context.state.settings.isolation());
             context.transaction.id.age =
                 self.inherited_age.take().unwrap_or_else(|| self.database.new_age());
             context.environment.transaction_start = context.clock();
@@ -89,6 +89,7 @@ impl Session {
         let age = context.transaction.id.age;
         context.transaction = Transaction::new(&self.database, &context.transaction.signal);
         context.transaction.id.age = age;
+        context.survey = None;
         context.transaction.signal.release_time();
         context.deferred = Deferred::default();
         context.routines.deferred = Default::default();
@@ -230,7 +231,7 @@ impl Session {
                 Control::SetConstraints(names, defers) => {
                     if self.block == Block::Fresh && is_last {
                         let message = "SET CONSTRAINTS can only be used in transaction blocks";
-                        self.context.notify("WARNING", code::NO_TRANSACTION, message.into());
+                        self.context.warn(code::NO_TRANSACTION, message);
                     }
                     self.context.set_constraints(names.as_deref(), *defers).await?;
                     Ok("SET CONSTRAINTS".into())
@@ -251,22 +252,15 @@ impl Session {
     async fn change_block(&mut self, control: &Control) -> Result<&'static str> {
         if let Control::Begin(tag, modes) = control {
             if std::mem::replace(&mut self.block, Block::Explicit) == Block::Explicit {
-                self.context.notify(
-                    "WARNING",
-                    code::ACTIVE_TRANSACTION,
-                    "there is already a transaction in progress".into(),
-                );
+                self.context
+                    .warn(code::ACTIVE_TRANSACTION, "there is already a transaction in progress");
             }
             return modes
                 .iter()
                 .try_for_each(|(name, value)| self.set(name, Some(value), true))
                 .map(|()| *tag);
         } else if !matches!(self.block, Block::Explicit | Block::Failed) {
-            self.context.notify(
-                "WARNING",
-                code::NO_TRANSACTION,
-                "there is no transaction in progress".into(),
-            );
+            self.context.warn(code::NO_TRANSACTION, "there is no transaction in progress");
         }
         if matches!(control, Control::Rollback) || self.block == Block::Failed {
             self.close(false);
@@ -285,7 +279,7 @@ impl Session {
         let modes = self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
         let tag =
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
-        self.open(portal.prepared())?;
+        self.open(&portal.prepared)?;
         self.block = Block::Explicit;
         let reads_past = matches!(self.context.transaction.mode, Mode::At(_));
         for (name, value) in modes {
@@ -305,7 +299,7 @@ impl Session {
         portal: &Portal,
         output: &mut Output<'_>,
     ) -> Result<()> {
-        let compiled = self.compile(portal.prepared())?;
+        let compiled = self.compile(&portal.prepared)?;
         output.describe(&compiled)?;
         let mut rows = Vec::new();
         if name == "all" {
@@ -457,28 +451,28 @@ impl Session {
 
     fn set(&mut self, name: &str, value: Option<&str>, is_local: bool) -> Result<()> {
         let has_begun = self.has_begun();
-        let transaction = &mut self.context.transaction;
+        let transaction = &mut self.context.state.transaction;
         match (name, value.filter(|it| !it.is_empty())) {
             ("transaction_read_only", value) => {
                 let is_on = value.map_or(Some(false), parse_bool).ok_or_else(|| {
                     error!(INVALID_PARAMETER, "\"{name}\" requires a Boolean value")
                 })?;
                 if !is_on
-                    && self.context.is_read_only
+                    && self.context.state.is_read_only
                     && (has_begun || matches!(transaction.mode, Mode::At(_)))
                 {
                     fail!(
                         ACTIVE_TRANSACTION,
                         "transaction read-write mode must be set before any query"
                     );
-                } else if !is_on && self.context.is_read_only {
+                } else if !is_on && self.context.state.is_read_only {
                     transaction.set_isolation(transaction.isolation);
                 }
                 self.context.is_read_only = is_on;
                 self.context.chose_read_only = is_on;
             }
             ("transaction_isolation", value) => {
-                let default = self.context.settings.isolation();
+                let default = self.context.state.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
                 let is_late = has_begun || !self.savepoints.is_empty();
                 // This changes nothing under PostgreSQL's default, and ours keeps its promises.

@@ -11,8 +11,9 @@ use spanner_values::{Error, Result, Value, error, fail};
 use super::control::Block;
 use super::output::Output;
 use super::portal::{Arguments, Portal};
-use super::{Prepared, Session, undefined_portal};
-use crate::activity::shorten_query;
+use super::{Session, undefined_portal};
+use crate::database::shorten_query;
+use crate::prepared::Prepared;
 use crate::run::Spool;
 use crate::store::Budget;
 use crate::system::SessionRows;
@@ -88,7 +89,7 @@ impl Session {
         {
             return Err(Error::unsupported("SCROLL with a volatile function of a user"));
         }
-        portal.memory = Some(self.reserve(cursor.text.len())?);
+        portal.memory = Some(self.database.reserve(cursor.text.len())?);
         let time = self.context.statement_start;
         portal.declaration = Some(Declaration {
             origin: Origin { text: cursor.text.as_str().into(), time, is_from_sql: true },

@@ -7,16 +7,15 @@ use spanner_syntax::parse_name;
 use spanner_values::Row;
 
 use super::constraints::{self, Holder, Rule};
-use super::layout::class;
 use super::objects::class_of;
 use super::types::operator_class;
 use super::{Names, classes, triggers};
-use crate::bind::{Binder, StoredText, neutral_environment};
+use crate::bind::{Binder, StoredText, analyze_body, neutral_environment};
+use crate::catalog::layout::class;
 use crate::catalog::{
     CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
-    TRIGRAMS, Table, View, row_type_oid,
+    TRIGRAMS, Table, TypeOid, View, row_type_oid,
 };
-use crate::routine::analyze_body;
 
 /// The codes of `deptype`.
 const NORMAL: &str = "n";
@@ -48,24 +47,19 @@ pub fn rows(names: &Names) -> Vec<Row> {
     all.add_routines();
     for object in names.objects() {
         let schema = (class::SCHEMA, object.properties.schema, 0);
+        let own = (class::TYPE, object.oid, 0);
+        if let Kind::Enum(_) | Kind::Composite(_) | Kind::Domain(_) = object.kind {
+            all.add(own, schema, NORMAL);
+            all.add((class::TYPE, TypeOid(object.oid).array(), 0), own, INTERNAL);
+        }
         match &object.kind {
-            Kind::Enum(_) => {
-                all.add((class::TYPE, object.oid, 0), schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), (class::TYPE, object.oid, 0), INTERNAL);
-            }
             Kind::Composite(composite) => {
-                let own = (class::TYPE, object.oid, 0);
-                all.add(own, schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add(whole(composite.class), own, INTERNAL);
                 for (place, it) in composite.attributes.iter().enumerate() {
                     all.add_type(column(composite.class, place), it);
                 }
             }
             Kind::Domain(domain) => {
-                let own = (class::TYPE, object.oid, 0);
-                all.add(own, schema, NORMAL);
-                all.add((class::TYPE, object.oid + 1, 0), own, INTERNAL);
                 all.add_type(own, &domain.base);
                 all.add_names(own, domain.base.default.as_deref().unwrap_or_default());
                 let table = domain.as_table();
@@ -230,8 +224,7 @@ impl Dependencies<'_> {
     /// Adds the objects that a body of the standard's form names.
     fn add_body(&mut self, own: Address, routine: &Object) {
         let stored = self.names.stored();
-        let environment = neutral_environment(stored.clone());
-        let Ok(analysis) = analyze_body(&stored, &environment, routine) else { return };
+        let Ok(analysis) = analyze_body(&stored, routine) else { return };
         let relations = stored.relations().map(|it| whole(it.oid()));
         for other in relations.chain(stored.objects().map(|it| (class_of(it), it.oid, 0))) {
             if analysis.literals.refers_to(other.1) {

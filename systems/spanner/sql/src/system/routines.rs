@@ -5,12 +5,12 @@ use spanner_values::{Row, Type, Value, quote_literal, quote_name};
 use super::Names;
 use super::definitions::expression;
 use super::privileges::acl;
-use super::standard::{database, is_shown};
-use crate::bind::neutral_environment;
+use super::standard::{database, is_shown, word};
+use crate::bind::analyze_body;
 use crate::catalog::{
-    Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, type_with_oid,
+    Direction, FIRST_OID, Language, Object, Parameter, Routine, Securable, Table, TypeOid,
+    type_with_oid,
 };
-use crate::routine::analyze_body;
 
 pub const INTERNAL_LANGUAGE: u32 = 12;
 const C_LANGUAGE: u32 = 13;
@@ -231,9 +231,7 @@ fn definition(names: &Names, object: &Object, routine: &Routine) -> String {
 /// Returns a body of the standard's form, with the names that a session needs.
 fn standard_body(names: &Names, object: &Object) -> Option<String> {
     let routine = object.routine().filter(|it| it.is_standard)?;
-    let stored = names.stored();
-    let analysis = analyze_body(&stored, &neutral_environment(stored.clone()), object);
-    let literals = analysis.map(|it| it.literals);
+    let literals = analyze_body(&names.stored(), object).map(|it| it.literals);
     Some(literals.and_then(|it| it.respell(&routine.body, names)).unwrap_or(routine.body.clone()))
 }
 
@@ -265,7 +263,7 @@ fn standard_type(names: &Names, oid: u32) -> Row {
             ("USER-DEFINED".into(), catalog.object_name(schema), name.into())
         }
         _ if oid >= FIRST_OID => {
-            let (schema, name) = catalog.place_of(oid - 1).unwrap_or_default();
+            let (schema, name) = catalog.place_of(TypeOid(oid).scalar()).unwrap_or_default();
             ("ARRAY".into(), catalog.object_name(schema), format!("_{name}"))
         }
         (_, Some(ty @ Type::Array(element))) if *element != Type::Any => {
@@ -275,8 +273,4 @@ fn standard_type(names: &Names, oid: u32) -> Row {
         _ => (names.data_type_name(oid), "pg_catalog", names.data_type_name(oid)),
     };
     row![kind, database(names), schema, name]
-}
-
-fn word(truth: bool) -> &'static str {
-    if truth { "YES" } else { "NO" }
 }

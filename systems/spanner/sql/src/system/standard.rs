@@ -276,7 +276,7 @@ fn type_facts(column: &Column) -> Row {
 /// Returns the whole names of a column's domain and of its type.
 fn type_names(names: &Names, column: &Column) -> Row {
     let own = |oid: u32, prefix: &str| {
-        if let Some(table) = super::layout::with_row_type(oid) {
+        if let Some(table) = crate::catalog::layout::with_row_type(oid) {
             return Some(path(names, &table.properties, &[prefix, table.name].concat()));
         }
         let oid = names.catalog.relation_of_type(oid).map_or(oid, |it| it.oid());
@@ -286,9 +286,7 @@ fn type_names(names: &Names, column: &Column) -> Row {
     let ty = match column.ty() {
         Type::Enum(oid) => own(oid, ""),
         Type::Record if let Some(oid) = column.domain => own(oid, ""),
-        Type::Array(_) if let Some(oid) = column.domain.filter(|it| it % 2 == 1) => {
-            own(oid - 1, "_")
-        }
+        Type::Array(_) if let Some(oid) = column.element_domain() => own(oid, "_"),
         Type::Array(Type::Enum(oid)) => own(*oid, "_"),
         ty if ty.scalar() == Type::Citext => names
             .extension(crate::catalog::CITEXT)
@@ -356,6 +354,6 @@ fn table_path(names: &Names, table: &Table) -> Row {
     path(names, &table.properties, &table.name)
 }
 
-fn word(is_true: bool) -> &'static str {
+pub fn word(is_true: bool) -> &'static str {
     if is_true { "YES" } else { "NO" }
 }

@@ -7,7 +7,7 @@ mod values;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use crate::client::{TestMap, node, run};
+use crate::client::{TestMap, node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: &[&str] = &[
@@ -49,12 +49,7 @@ fn statements() -> impl Iterator<Item = &'static str> {
 #[test]
 fn answers_are_those_of_postgresql() {
     for transcript in TRANSCRIPTS {
-        let (mut session, mut expected) = (node(&Arc::default()), transcript.lines().peekable());
-        while let Some(statement) = expected.next() {
-            let lines: Vec<_> =
-                std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';'))).collect();
-            assert_eq!(run(&mut session, statement), lines.join("\n"), "{statement}");
-        }
+        replay(&mut node(&Arc::default()), transcript);
     }
 }
 
@@ -200,6 +195,16 @@ fn chain(length: usize, tables: usize) -> String {
     let others: String = (0..tables).map(|it| format!(", (values (1)) v{it}")).collect();
     let links = (1..length).map(|it| format!(", q{it} as (select a from q{}{others})", it - 1));
     format!("with q0 as (select 1 a){} table q{}", links.collect::<String>(), length - 1)
+}
+
+/// A routine at the end of a deep recursion has little stack left for the planner.
+#[test]
+fn a_chain_of_queries_is_planned_without_recursion() {
+    let test = || {
+        let mut session = node(&Arc::default());
+        assert_eq!(run(&mut session, &format!("prepare p as {}", chain(450, 0))), "PREPARE");
+    };
+    std::thread::Builder::new().stack_size(2 << 20).spawn(test).unwrap().join().unwrap();
 }
 
 #[test]
