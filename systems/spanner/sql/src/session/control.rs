@@ -65,6 +65,7 @@ impl Session {
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
             context.chose_read_only = context.is_read_only;
+            context.chose_isolation = false;
             context.failed_modes = None;
             self.block = Block::Fresh;
             if let Some(time) = self.time_of_settings() {
@@ -474,6 +475,7 @@ impl Session {
             ("transaction_isolation", value) => {
                 let default = self.context.state.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
+                self.context.state.chose_isolation |= value.is_some();
                 let is_late = has_begun || !self.savepoints.is_empty();
                 // This changes nothing under PostgreSQL's default, and ours keeps its promises.
                 let is_met = isolation == Isolation::ReadCommitted

@@ -6,9 +6,11 @@
 //! that has stopped early counts only up to its last such row, so the workers of a queue conflict
 //! neither with each other nor with the producers at its end.
 //!
-//! A transaction is checked if it goes on to use other rows of a scanned table, or writes any other
-//! row after a query has run out. Otherwise new rows count as skipped for it, or every producer
-//! would abort the workers of a queue.
+//! A writer is always checked if its application has asked for SERIALIZABLE. One that merely has
+//! the node's default level would run at READ COMMITTED in PostgreSQL, and may not retry. It is
+//! checked if it goes on to use other rows of a scanned table, or writes any other row after a query
+//! has run out. Otherwise new rows count as skipped for it, or every producer would abort the
+//! workers of a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -47,6 +49,8 @@ pub(super) struct SkippingReads {
     needs_whole_scans: bool,
     /// Whether the transaction has since read other rows of those tables. They may be newer.
     has_other_reads: bool,
+    /// Whether the application has asked for this level.
+    is_level_chosen: bool,
 }
 
 impl SkippingReads {
@@ -69,7 +73,8 @@ impl SkippingReads {
     }
 
     fn may_depend_on_scans(&self, written: &Bytes) -> bool {
-        (self.is_exhausted || self.has_scanned(written)) && self.is_other_row(written)
+        self.is_level_chosen
+            || (self.is_exhausted || self.has_scanned(written)) && self.is_other_row(written)
     }
 
     fn is_other_row(&self, key: &Bytes) -> bool {
@@ -157,6 +162,11 @@ impl Transaction {
         let has_own_rows = self.buffer.may_have_writes_in(&prefix_span(&table.to_be_bytes()));
         self.skipping.needs_whole_scans |= !is_streamed || has_own_rows;
         self.skipping.tables.insert(table);
+    }
+
+    /// Notes that the application has asked for its level, so that any write relies on the scans.
+    pub fn note_chosen_level(&mut self) {
+        self.skipping.is_level_chosen = true;
     }
 
     /// Notes the keys of rows that SKIP LOCKED returns or skips.

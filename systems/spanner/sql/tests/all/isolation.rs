@@ -119,6 +119,30 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
 }
 
 #[test]
+fn workers_that_miss_each_others_rows_both_commit_only_if_they_have_named_no_level() {
+    for (setting, begin, outcome) in [
+        ("", "begin", "COMMIT"),
+        ("", "begin isolation level serializable", "ERROR:  40001"),
+        ("", "begin; set transaction isolation level serializable", "ERROR:  40001"),
+        ("begin isolation level serializable; commit", "begin", "COMMIT"),
+        ("set default_transaction_isolation = serializable", "begin", "ERROR:  40001"),
+    ] {
+        let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+        for (worker, v) in [(&mut a, 1), (&mut b, 2)] {
+            run(worker, &format!("table t; {setting}"));
+            run(worker, begin);
+            let jobs = format!("select k from t where v = {v} for update skip locked");
+            assert_eq!(run(worker, &jobs), v.to_string());
+        }
+        // In either serial order, the second worker would find both rows.
+        assert_eq!(run(&mut a, "update t set v = 2 where k = 1"), "UPDATE 1");
+        assert_eq!(run(&mut b, "update t set v = 1 where k = 2"), "UPDATE 1");
+        assert_eq!(run(&mut a, "commit"), "COMMIT");
+        assert_eq!(run(&mut b, "commit"), outcome, "{setting}; {begin}");
+    }
+}
+
+#[test]
 fn skip_locked_does_not_depend_on_the_rows_that_it_has_read_ahead() {
     for (order, first, second, new) in
         [("k", 1, 2, 10), ("k desc", 9, 8, 0), ("v", 1, 2, 10), ("v desc", 9, 8, 0)]
