@@ -6,6 +6,7 @@ use super::relation::Relation;
 use super::stored::Catalog;
 
 /// It leaves room for 500 million relations below the other derived OIDs.
+/// It is even, as the OID of every type but an array is.
 const FIRST_ROW_TYPE: u32 = 1_000_000_000;
 
 /// Returns the OID of the type of a relation's rows.

@@ -41,7 +41,8 @@ pub struct Subqueries {
 }
 
 impl Subqueries {
-    /// Panics if a subquery of the logical plan has no plan yet.
+    /// Returns a subquery's plan, unless the statement has no such number. Panics if a subquery of
+    /// the logical plan has no plan yet.
     pub fn get(&self, number: usize) -> Option<&Subquery> {
         match number.checked_sub(self.logical) {
             None => Some(&self.planned[number]),

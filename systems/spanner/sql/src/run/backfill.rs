@@ -261,7 +261,7 @@ impl SessionState {
             self.tick(page.len()).await?;
         }
         // A node of an earlier version would add a column without a look at the marker.
-        Ok(bytes > self.most_buffered_bytes() && self.transaction.has_feed().await?)
+        Ok(bytes > self.most_buffered_bytes() && self.transaction.is_upgraded().await?)
     }
 
     pub fn most_buffered_bytes(&self) -> usize {

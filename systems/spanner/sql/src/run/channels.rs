@@ -51,7 +51,7 @@ impl SessionState {
                 self.send_notification(channel, payload).await.map(|()| "NOTIFY")
             }
             ChannelCommand::Listen(channel) => {
-                self.transaction.require_feed("LISTEN").await?;
+                self.transaction.require_upgrade("LISTEN").await?;
                 self.transaction.pending.listen(channel).map(|()| "LISTEN")
             }
             ChannelCommand::Unlisten(channel) => {
@@ -69,7 +69,7 @@ impl SessionState {
             fail!(INVALID_PARAMETER, "payload string too long");
         }
         let transaction = &mut self.transaction;
-        transaction.require_feed("NOTIFY").await?;
+        transaction.require_upgrade("NOTIFY").await?;
         // A deletion with a trigger that notifies must still free room, so it is not refused.
         if !transaction.is_writer
             && let Some(why) = transaction.database.map.lack_of_room()

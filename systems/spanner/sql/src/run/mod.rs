@@ -6,7 +6,8 @@
 //! - A [`Frame`] has the state of one running statement.
 //! - A [`Context`] has both. Only code that evaluates expressions or runs plans needs it.
 //!
-//! An expression can call a routine, which runs plans and definitions. So the three are one stage.
+//! An expression can call a routine, which runs plans and definitions. So plans, definitions and
+//! routines are one stage.
 
 mod actions;
 mod advisory;
@@ -102,8 +103,8 @@ const MAX_TURN: u64 = 5_000;
 /// The evaluations between two readings of the clock, which costs as much as a simple one.
 const CLOCK_PERIOD: u64 = 16;
 
-/// The state in which plans run. It dereferences to its [`SessionState`], and a function
-/// that borrows two fields of that at once names `state`.
+/// The state in which plans run. It dereferences to its [`SessionState`]. To borrow two fields of
+/// the session at once, write `context.state`.
 pub struct Context {
     pub state: SessionState,
     /// The modes of a block that has failed.

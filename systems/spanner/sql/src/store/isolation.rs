@@ -17,10 +17,10 @@
 //! its snapshot. In both cases a reader releases the locks after a second, or when the statement
 //! that is then running ends.
 //!
-//! Earlier versions run every transaction as a serializable one, and take no locks that the weaker
+//! Release 3 runs every transaction as a serializable one, and takes no locks that the weaker
 //! levels could rely on. So all transactions are serializable until the last node is upgraded.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Request, Response, Scan, Timestamp, View};
@@ -98,31 +98,12 @@ impl Transaction {
         }
     }
 
-    /// Fails unless all nodes know patient transactions.
+    /// Fails while a node runs release 3.
     pub async fn require_upgrade(&self, feature: &str) -> Result<()> {
         if !self.is_upgraded().await? {
             fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
         }
         Ok(())
-    }
-
-    /// Fails unless all nodes know the feed.
-    pub async fn require_feed(&self, feature: &str) -> Result<()> {
-        if !self.has_feed().await? {
-            fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
-        }
-        Ok(())
-    }
-
-    /// Returns whether all nodes run a version with the feed.
-    pub async fn has_feed(&self) -> Result<bool> {
-        self.all_nodes_know(Request::HasFeed, &self.signal.has_feed).await
-    }
-
-    /// Returns whether all nodes run a version that can downgrade locks. Those also obey the
-    /// collations of ASCII in tables, and know the check options of views.
-    pub async fn has_downgrade(&self) -> Result<bool> {
-        self.all_nodes_know(Request::HasDowngrade, &self.signal.has_downgrade).await
     }
 
     /// Takes the transaction out of wound-wait, unless it has locks already.
@@ -339,15 +320,14 @@ impl Transaction {
         Ok(())
     }
 
-    async fn is_upgraded(&self) -> Result<bool> {
-        self.all_nodes_know(Request::IsUpgraded, &self.signal.is_upgraded).await
-    }
-
-    /// Asks the map about a feature, unless the session knows that all nodes have it.
-    async fn all_nodes_know(&self, question: Request, is_known: &AtomicBool) -> Result<bool> {
+    /// Returns whether no node runs release 3. It asks the map until that is so.
+    pub async fn is_upgraded(&self) -> Result<bool> {
+        let is_known = &self.signal.is_upgraded;
         if !is_known.load(Relaxed) {
-            let response =
-                self.race(self.database.map.call(question)).await?.map_err(refusal_error)?;
+            let response = self
+                .race(self.database.map.call(Request::IsUpgraded))
+                .await?
+                .map_err(refusal_error)?;
             is_known.store(response == Response::IsUpgraded(true), Relaxed);
         }
         Ok(is_known.load(Relaxed))

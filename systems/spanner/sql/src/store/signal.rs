@@ -26,14 +26,10 @@ pub struct Signal {
     waker: Mutex<Option<Waker>>,
     /// The earliest time that the session may still read, or 0.
     held_time: AtomicU64,
-    /// Whether the session has learned that all nodes know patient transactions.
+    /// Whether the session has learned that no node runs release 3.
     pub(super) is_upgraded: AtomicBool,
-    /// Whether it has learned that they know the feed.
-    pub(super) has_feed: AtomicBool,
     /// Whether the last check of its SKIP LOCKED has failed.
     pub(super) has_missed_row: AtomicBool,
-    /// Whether it has learned that they know the downgrade of locks.
-    pub(super) has_downgrade: AtomicBool,
 }
 
 impl Signal {

@@ -138,7 +138,7 @@ fn the_user_learns_that_an_index_has_no_entries() {
 #[test]
 fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
     let map = Arc::<TestMap>::default();
-    map.lacks_feed.store(true, SeqCst);
+    map.has_old_node.store(true, SeqCst);
     let mut session = node(&map);
     for (text, answer) in [
         ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
@@ -168,26 +168,11 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
 fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
     let map = Arc::<TestMap>::default();
     run(&mut node(&map), "create table t (a text collate \"C\")");
-    map.lacks_downgrade.store(true, SeqCst);
+    map.has_old_node.store(true, SeqCst);
     let mut session = node(&map);
     assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
     run(&mut session, "insert into t values ('É', 'É')");
     assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
-}
-
-#[test]
-fn a_composite_type_shows_that_the_old_nodes_obey_collations() {
-    let map = Arc::<TestMap>::default();
-    map.lacks_downgrade.store(true, SeqCst);
-    let mut session = node(&map);
-    for (text, answer) in [
-        ("create type pair as (a int)", "WARNING:  01000\nCREATE TYPE"),
-        ("create type other as (a int)", "CREATE TYPE"),
-        ("create table t as select 'É' collate \"C\" a", "SELECT 1"),
-        ("select lower(a) from t", "É"),
-    ] {
-        assert_eq!(run(&mut session, text), answer, "{text}");
-    }
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.

@@ -26,10 +26,8 @@ pub struct TestMap {
     nodes: AtomicUsize,
     /// Whether every call fails.
     pub is_down: AtomicBool,
-    /// Whether one node runs the last release without the feed and without routines.
-    pub lacks_feed: AtomicBool,
-    /// Whether one node runs a release that cannot downgrade locks, but has the feed.
-    pub lacks_downgrade: AtomicBool,
+    /// Whether one node runs release 3.
+    pub has_old_node: AtomicBool,
     /// The number of commits that succeed before `refusal` applies.
     pub spared: AtomicUsize,
     /// The answer to the next commit.
@@ -57,14 +55,7 @@ impl Map for TestMap {
         if self.is_down.load(SeqCst) {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }
-        let is_lacking = match request {
-            Request::HasFeed => self.lacks_feed.load(SeqCst),
-            Request::HasDowngrade => {
-                self.lacks_feed.load(SeqCst) || self.lacks_downgrade.load(SeqCst)
-            }
-            _ => false,
-        };
-        if is_lacking {
+        if request == Request::IsUpgraded && self.has_old_node.load(SeqCst) {
             return Box::pin(async { Ok(Response::IsUpgraded(false)) });
         }
         if let Request::Commit { transaction, .. } = &request {

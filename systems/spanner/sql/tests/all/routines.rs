@@ -84,12 +84,13 @@ fn missing_features_are_refused() {
 #[test]
 fn definitions_that_an_earlier_node_cannot_read_wait_for_its_upgrade() {
     let map: Arc<TestMap> = Arc::default();
+    map.has_old_node.store(true, SeqCst);
     let mut session = with_table(&map);
     define(&mut session, "create table c (a int references t)");
-    for lacks_feed in [true, false] {
-        map.lacks_feed.store(lacks_feed, SeqCst);
+    for has_old_node in [true, false] {
+        map.has_old_node.store(has_old_node, SeqCst);
         for text in [ADD_ONE, "alter table c disable trigger all"] {
-            assert_eq!(run(&mut session, text) == "ERROR:  55000", lacks_feed, "{text}");
+            assert_eq!(run(&mut session, text) == "ERROR:  55000", has_old_node, "{text}");
         }
     }
 }

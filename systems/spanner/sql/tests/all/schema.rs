@@ -102,7 +102,7 @@ fn definitions_without_new_features_keep_the_first_format() {
         truncate u restart identity; alter table log rename to renamed";
     assert!(!run(&mut a, statements).contains("ERROR"));
     // Earlier releases accept these clauses, so they are stored only after the upgrade.
-    map.lacks_feed.store(true, SeqCst);
+    map.has_old_node.store(true, SeqCst);
     let ignored = "create table f (a text) with (fillfactor = 90); \
         create index on f (a collate \"C\")";
     assert!(!run(&mut node(&map), ignored).contains("ERROR"));

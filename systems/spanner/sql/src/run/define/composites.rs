@@ -14,7 +14,7 @@ impl SessionState {
         name: &Name,
         attributes: &[ast::Column],
     ) -> Result<()> {
-        self.check_composite_support().await?;
+        self.transaction.require_upgrade("composite types").await?;
         let schema = self.type_schema(name)?;
         let mut composite = Composite { class: self.new_oid(), attributes: Vec::new() };
         attributes.iter().try_for_each(|it| self.add_attribute(&mut composite, it))?;

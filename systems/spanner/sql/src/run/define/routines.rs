@@ -29,7 +29,7 @@ impl Context {
     pub(super) async fn define_routine(&mut self, definition: &RoutineDefinition) -> Result<()> {
         match definition {
             RoutineDefinition::Create(new) => {
-                self.transaction.require_feed("functions and procedures").await?;
+                self.transaction.require_upgrade("functions and procedures").await?;
                 self.create_routine(new)
             }
             RoutineDefinition::SetOptions(kind, signature, options) => {

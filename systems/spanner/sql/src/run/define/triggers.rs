@@ -98,7 +98,7 @@ impl SessionState {
                 )
                 .with_hint("Use TRIGGER USER in place of TRIGGER ALL."));
             } else if is_disabled {
-                self.transaction.require_feed("DISABLE TRIGGER ALL").await?;
+                self.transaction.require_upgrade("DISABLE TRIGGER ALL").await?;
             }
             let mut new = old.clone();
             if is_child {

@@ -1,11 +1,11 @@
 //! Definitions while a cluster is being upgraded.
 //!
-//! Some earlier releases accept a clause and store nothing of it. They would refuse or misread a
-//! table that has it. So while such a node may be a member, a definition stores what it would have
-//! stored, and warns of that.
+//! Release 3 accepts some clauses and stores nothing of them. It would refuse or misread a table
+//! that has them. So while such a node is a member, a definition stores what that would have
+//! stored, and warns of it.
 //!
-//! The first release that obeys `COLLATE "C"` and has composite types does not announce that to its
-//! peers. Only the definitions that it has made tell it from the release before.
+//! A member that is silent counts as upgraded, so a table may get `COLLATE "C"` before an old node
+//! returns. Its collations then stay, because removing them would change results.
 
 use std::sync::Arc;
 
@@ -19,39 +19,29 @@ const IGNORED_COLLATION: &str = "the default collation is stored in place of thi
     definition at a node that is not upgraded, or again after the upgrade";
 const IGNORED_CLAUSE: &str = "fillfactor of a table and COLLATE of an index are not stored until \
     all nodes are upgraded: they change no result, but a dump lacks them";
-const RISKY_COMPOSITE: &str = "not all nodes are upgraded: one without composite types fails every \
-    statement until it is upgraded, or until this type is dropped";
 
-/// What the nodes of earlier releases among the members may lack.
+/// Whether members run release 3, and what a definition must then remove.
 #[derive(Clone, Copy, PartialEq, Default)]
 pub enum OldNodes {
     /// There are none.
     #[default]
     None,
-    /// They have the collations of ASCII, and composite types.
+    /// The catalog already has collations of ASCII, which stay.
     WithCollations,
-    Unknown,
+    /// It has none, and gets none.
+    WithoutCollations,
 }
 
 impl SessionState {
     /// Finds out what the next definition may store.
     pub(super) async fn ask_for_old_nodes(&mut self) -> Result<()> {
-        self.old_nodes = if self.transaction.has_downgrade().await? {
+        self.old_nodes = if self.transaction.is_upgraded().await? {
             OldNodes::None
-        } else if needs_collating_release(self.transaction.committed_catalog()) {
+        } else if has_ascii_collation(self.transaction.committed_catalog()) {
             OldNodes::WithCollations
         } else {
-            OldNodes::Unknown
+            OldNodes::WithoutCollations
         };
-        Ok(())
-    }
-
-    /// Fails if a node surely lacks composite types, and warns if one may.
-    pub(super) async fn check_composite_support(&mut self) -> Result<()> {
-        self.transaction.require_feed("composite types").await?;
-        if self.old_nodes == OldNodes::Unknown {
-            self.warn_once(RISKY_COMPOSITE);
-        }
         Ok(())
     }
 
@@ -91,8 +81,10 @@ impl SessionState {
             !base.table(table.oid).is_ok_and(|old| Arc::ptr_eq(old, table))
                 && table.depends_on_collation()
         };
-        if self.old_nodes == OldNodes::Unknown && self.catalog().relations.values().any(is_new) {
-            self.transaction.require_feed("the collation of a language").await?;
+        if self.old_nodes == OldNodes::WithoutCollations
+            && self.catalog().relations.values().any(is_new)
+        {
+            self.transaction.require_upgrade("the collation of a language").await?;
         }
         Ok(())
     }
@@ -104,10 +96,8 @@ impl SessionState {
     }
 }
 
-/// Returns whether a catalog has something that no release without those collations has made.
-fn needs_collating_release(catalog: &Catalog) -> bool {
+fn has_ascii_collation(catalog: &Catalog) -> bool {
     let mut domains = catalog.objects.values().filter_map(|it| it.domain());
     catalog.tables().any(|it| it.has_ascii_collation())
-        || catalog.objects.values().any(|it| it.composite().is_some())
         || domains.any(|it| it.as_table().has_ascii_collation())
 }

@@ -83,7 +83,7 @@ impl SessionState {
             })?;
             if !columns.is_some_and(|it| it.contains(&true)) {
                 fail!(UNSUPPORTED, "WITH CHECK OPTION needs a view whose rows can be changed");
-            } else if !self.transaction.has_downgrade().await? {
+            } else if !self.transaction.is_upgraded().await? {
                 fail!(PREREQUISITE, "CHECK OPTION cannot be used until all nodes are upgraded");
             }
         }

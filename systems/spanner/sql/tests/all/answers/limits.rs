@@ -112,7 +112,7 @@ fn explain_prints_xml_and_yaml() {
 #[test]
 fn a_statement_that_has_no_plan_is_neither_stored_nor_skipped() {
     let statements = [
-        "create function f() returns void language sql
+        "set check_function_bodies = off; create function f() returns void language sql
             begin atomic update t set (a, b) = (select t.a, (random() * 9)::int); end",
         "create view v as select 1 union all
             select 1 from t right join lateral (select t.a) s on true",
