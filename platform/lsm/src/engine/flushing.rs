@@ -45,7 +45,7 @@ pub(super) struct Flushing<T> {
 }
 
 impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
-    /// Takes the size of all memtables.
+    /// Decides whether writers must wait, given the size of all memtables.
     pub fn review_congestion(&mut self, memory: u64) {
         let flushing = &mut self.flushing;
         flushing.is_short_of_memory = memory > self.limits.congestion_bytes;
@@ -81,8 +81,8 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     }
 
     /// Returns the flush that is due, given the size of all memtables. `to_shrink` returns the
-    /// tree whose memtable should go first. `merge_after` returns the first tree that is worth a
-    /// merge after a tree, or among all.
+    /// tree whose memtable should go first. `merge_after` returns the next tree that is worth a
+    /// merge, in the order of their names; given `None`, it returns the first.
     ///
     /// Merges go first until the memory is urgent. While flushes fail, both kinds take turns,
     /// because a merge may free the disk, and a memtable may fit where a merge does not.

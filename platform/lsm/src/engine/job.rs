@@ -58,7 +58,7 @@ pub enum Outcome<O> {
     /// The files that should exist and do not.
     Missing(Vec<FileId>),
     /// The files that a removal has left, each with its error.
-    Removed(BTreeMap<FileId, files::Error>),
+    NotRemoved(BTreeMap<FileId, files::Error>),
     /// The result of a flush, and the index of the new file with its offset.
     Flushed(Flushed, Option<(u64, Block)>),
     /// The blocks of a fetch.
@@ -92,7 +92,7 @@ impl<R: Read> Job<R> {
             },
             Job::Remove(ids) => {
                 let results = ids.keys().map(|id| (*id, tree::remove(&[*id], files)));
-                Outcome::Removed(results.filter_map(|(id, it)| Some((id, it.err()?))).collect())
+                Outcome::NotRemoved(results.filter_map(|(id, it)| Some((id, it.err()?))).collect())
             }
             Job::Fetch(it) => it.run(files).map_or_else(Outcome::Unreadable, Outcome::Fetched),
             Job::Reread(_, parts) => {

@@ -2,7 +2,7 @@
 //!
 //! - The *owner* is the process that has the trees, their log and an [`Engine`].
 //! - A *job* is work on files. The owner gives it to a thread, and its outcome to the engine.
-//! - A *flush* writes a memtable and some files to one file. A *merge* is a flush of all files.
+//! - A *flush* writes a memtable and some files to one file. A *merge* takes all that it may.
 //! - The node is *congested* while flushes are so far behind that writers must wait.
 //! - A file is *suspect* after a read of it has failed, and *damaged* once a second read has.
 //! - The *scrub* reads all files in the background, so that damage shows while other copies last.
@@ -48,8 +48,8 @@ const MAX_OVERTAKING_READS: usize = 256;
 /// The storage engine. `T` names a tree, `W` holds those who wait for a block, and `R` is a read of
 /// the owner.
 ///
-/// Invariant: once the first job has succeeded, each file on the disk is in `files`, or a job
-/// writes or removes it.
+/// Invariant: once the first job has removed the orphans, each file on the disk is in `files`, or
+/// a job writes or removes it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Engine<T, W, R> {
     limits: Limits,
@@ -59,7 +59,7 @@ pub struct Engine<T, W, R> {
     files: BTreeMap<FileId, u64>,
     /// The number of the owner's reads that need each file.
     readers: BTreeMap<FileId, usize>,
-    /// The tick before which no removal begins, if the last one has failed.
+    /// The tick before which no file counts as unused, if the last removal has failed.
     retry_removal_at: Option<u64>,
     cache: Cache<FileId>,
     /// The first block of each unfinished fetch.
@@ -296,7 +296,7 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
         mut lengths: BTreeMap<FileId, u64>,
         mut outcome: Outcome<R::Output>,
     ) -> Vec<Event<T, W, R>> {
-        if let Outcome::Removed(mut failures) = outcome {
+        if let Outcome::NotRemoved(mut failures) = outcome {
             lengths.retain(|file, _| failures.contains_key(file));
             let Some((_, error)) = failures.pop_first() else {
                 self.retry_removal_at = None;

@@ -3,8 +3,8 @@
 //! A wide row is a small log-structured tree of its own. Its latest edits are whole strings, and
 //! the earlier ones are in layers of parts, each more than twice as large as the next.
 //!
-//! [`lsm::tree::Memtable`] keeps whole versions, of which the newest hides the others. Here all
-//! edits of a row count, and are folded in place.
+//! [`lsm::tree::Memtable`] keeps whole versions, and a read picks one. Here all edits of a row
+//! count, and are folded in place.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

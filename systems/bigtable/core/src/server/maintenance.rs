@@ -4,7 +4,7 @@
 //! move, the server compacts the memtable, stops serving, compacts the rest, and releases the
 //! tablet. For a merge it releases both, and the master joins their rows in METADATA.
 //!
-//! [`lsm::engine`] runs one flush at a time, and commits it to a local log. Here compactions
+//! [`lsm::engine`] runs one flush at a time, which its owner logs locally. Here compactions
 //! overlap, the master commits them, and GFS scrubs and repairs their files.
 
 use alloc::sync::Arc;

@@ -165,7 +165,7 @@ impl Tablet {
 
     /// Returns the runs that should be merged: all if a major compaction is due, and otherwise the
     /// newest ones of similar size. A byte is then rewritten about once for each `width`-fold
-    /// growth of its run. `lsm` merges at each doubling, which GFS would pay for with each replica.
+    /// growth of its run.
     pub fn runs_to_merge(&self, cx: &Context<'_>) -> Option<Range<usize>> {
         let (runs, width) = (&self.descriptor.runs, cx.settings.merge_width.max(2));
         let is_asked = self.wants_major && !self.wants_minor && self.frozen.is_none();

@@ -362,7 +362,7 @@ impl Node {
         Actor::new(self.me.0, if self.is(Mutant::SameActor) { 0 } else { random(out) })
     }
 
-    /// Gives new actors to the replicas that a function chooses by whether it is their primary.
+    /// Gives new actors to some replicas. `is_chosen` gets whether this node is the primary.
     fn replace_actors(&mut self, is_chosen: impl Fn(bool) -> bool, out: &mut Out<Self>) {
         let all = self.store.replicas().keys().copied();
         for partition in Vec::from_iter(all.filter(|it| is_chosen(self.ring.is_home(self.me, *it))))

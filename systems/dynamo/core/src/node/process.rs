@@ -137,8 +137,7 @@ impl Process for Node {
             }
             Message::Transfer(message) => self.take_transfer(from, *message, out),
             Message::Files(message) => self.take_file_message(from, *message, out),
-            Message::Unlinked(files) if from == self.me => self.engine.remove(files),
-            Message::Unlinked(_) => {}
+            Message::Unlinked(files) => self.remove_files(from, files),
         }
         self.evict(out);
     }

@@ -103,10 +103,12 @@ impl Drive {
 
     /// Returns whether a replica can read all its versions, despite the rot.
     pub(super) fn is_sound(&self, range: &Range) -> bool {
+        if self.rot.is_empty() {
+            return true;
+        }
         let view = self.rotten_view();
         let mut streams = range.trees().map(|(_, it)| lsm::tree::Stream::new(it, Position::FIRST));
-        self.rot.is_empty()
-            || streams.all(|mut it| it.run(&view, |_| ControlFlow::Continue(())).is_ok())
+        streams.all(|mut it| it.run(&view, |_| ControlFlow::Continue(())).is_ok())
     }
 
     /// Notes the files that a node does not need, when it begins to wait for its log.
@@ -241,6 +243,9 @@ impl Server {
             out.indicate(Response::Misstates(text));
         }
         let is_full = work.is_ordered() && !self.is_resting && out.choose(FULL_DISK_ODDS) == 1;
+        if let Job::Flush(flush) = &work.job {
+            assert!(!self.drive.files.contains_key(&flush.id().name()), "A file is written once.");
+        }
         let mut view = self.drive.rotten_view();
         view.with(|copy| copy.capacity = is_full.then_some(0));
         work.outcome = Some(work.job.run(&mut view));

@@ -91,6 +91,13 @@ impl Node {
         self
     }
 
+    /// Removes files once the node's message to itself shows that no durable record names them.
+    pub(super) fn remove_files(&mut self, from: NodeId, files: Vec<FileId>) {
+        if from == self.me {
+            self.engine.remove(files);
+        }
+    }
+
     /// Lets its repairs give up the writes that no member can read. Only an operator can know that
     /// their files will not come back.
     #[must_use]

@@ -83,7 +83,7 @@ impl Node {
         }
         let mut why = reasons.values().next().expect("A range has one of the files.").clone();
         if reasons.len() > 1 {
-            why += &format!(", like {} more", reasons.len() - 1);
+            why += &format!(" (and so are {} more)", reasons.len() - 1);
         }
         let mut names =
             Vec::from_iter(ranges.iter().take(MAX_NAMED_RANGES).map(RangeId::to_string)).join(", ");
