@@ -95,25 +95,46 @@ impl Messages {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use grpc_codec::frame;
+    use h2::SendStream;
+    use tokio::io::{BufWriter, duplex};
 
     use super::*;
     use crate::{client, server};
 
-    #[tokio::test]
-    async fn a_reader_that_stops_waiting_after_every_byte_loses_nothing() {
-        let (near, far) = tokio::io::duplex(1 << 16);
-        let opened = client::open(Box::new(near), &h2::client::Builder::new(), Some(16));
-        let (sender, driver) = opened.await.unwrap();
+    /// Returns both ends of the requests of a call. The client's stream keeps bytes until it is
+    /// flushed, as TLS does, and its socket is soon full.
+    async fn call() -> (SendStream<Bytes>, Messages) {
+        let (near, far) = duplex(64);
+        let near = Box::new(BufWriter::with_capacity(1 << 16, near));
+        let settings = h2::client::Builder::new();
+        let (sender, driver) = client::open(near, &settings, Some(16)).await.unwrap();
         tokio::spawn(driver);
         let head = client::head("http://server/a.B/C".parse().unwrap());
-        let (_response, mut requests) =
-            client::send(sender, head, Bytes::new(), false).await.unwrap();
+        let (_, requests) = client::send(sender, head, Bytes::new(), false).await.unwrap();
         let settings = h2::server::Builder::new();
         let mut connection = server::Connection::open(far, &settings, 16).await.unwrap();
-        let (request, _respond) = connection.accept().await.unwrap();
+        let (request, _) = connection.accept().await.unwrap();
         tokio::spawn(async move { connection.accept().await });
-        let mut messages = Messages::new(request.into_body(), None);
+        (requests, Messages::new(request.into_body(), None))
+    }
+
+    #[tokio::test]
+    async fn a_flush_that_waits_for_the_socket_is_completed() {
+        let exchange = async {
+            let (mut requests, mut messages) = call().await;
+            requests.send_data(frame::of(&[7; 5_000]).into(), false).unwrap();
+            messages.next(5_000).await.unwrap().unwrap().bytes
+        };
+        let received = tokio::time::timeout(Duration::from_secs(30), exchange).await;
+        assert_eq!(received.expect("The end of the message stays unsent."), [7; 5_000][..]);
+    }
+
+    #[tokio::test]
+    async fn a_reader_that_stops_waiting_after_every_byte_loses_nothing() {
+        let (mut requests, mut messages) = call().await;
         for message in [&b"first"[..], b"", b"third"] {
             let mut received = None;
             for byte in frame::of(message) {

@@ -69,7 +69,6 @@ impl<S: AsyncWrite + Unpin> Output<S> {
         }
         self.collected.clear();
         self.written = 0;
-        self.gate.0.needs_flush.store(false, Ordering::Relaxed);
         Poll::Ready(Ok(()))
     }
 }
@@ -110,7 +109,10 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Output<S> {
             return Poll::Ready(Ok(()));
         }
         ready!(self.write_out(context))?;
-        Pin::new(&mut self.stream).poll_flush(context)
+        // TLS keeps what a full socket does not take, and only a flush sends it.
+        ready!(Pin::new(&mut self.stream).poll_flush(context))?;
+        self.gate.0.needs_flush.store(false, Ordering::Relaxed);
+        Poll::Ready(Ok(()))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
