@@ -67,7 +67,8 @@ pub fn write_failure(headers: &mut HeaderMap, code: Code, text: &str) {
 
 /// Returns the status in the last headers of a call, if they have one.
 pub fn read_status(headers: &HeaderMap) -> Option<Result<(), Error>> {
-    let number = headers.get(&STATUS)?.to_str().ok()?.parse().ok()?;
+    let number = headers.get(&STATUS)?.to_str().ok().and_then(|text| text.parse().ok());
+    let number = number.unwrap_or(Code::Unknown as u64);
     if number == 0 {
         return Some(Ok(()));
     }

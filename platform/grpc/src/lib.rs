@@ -13,6 +13,7 @@ mod output;
 pub mod server;
 
 pub use budget::{Budget, Claim};
+pub use client::Transport;
 pub use error::Error;
-pub use grpc_codec::{Code, frame, protobuf};
+pub use grpc_codec::{Code, prefix, protobuf};
 pub use messages::{Message, Messages};

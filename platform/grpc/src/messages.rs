@@ -1,7 +1,7 @@
 //! Splits the bytes of a stream into messages.
 
 use bytes::Bytes;
-use grpc_codec::frame::{PREFIX_BYTES, announced_length};
+use grpc_codec::prefix::{PREFIX_BYTES, announced_length};
 use h2::RecvStream;
 
 use crate::budget::Claim;
@@ -97,7 +97,7 @@ impl Messages {
 mod tests {
     use std::time::Duration;
 
-    use grpc_codec::frame;
+    use grpc_codec::prefix;
     use h2::SendStream;
     use tokio::io::{BufWriter, duplex};
 
@@ -109,8 +109,7 @@ mod tests {
     async fn call() -> (SendStream<Bytes>, Messages) {
         let (near, far) = duplex(64);
         let near = Box::new(BufWriter::with_capacity(1 << 16, near));
-        let settings = h2::client::Builder::new();
-        let (sender, driver) = client::open(near, &settings, Some(16)).await.unwrap();
+        let (sender, driver) = client::open(near, &client::settings(), Some(16)).await.unwrap();
         tokio::spawn(driver);
         let head = client::head("http://server/a.B/C".parse().unwrap());
         let (_, requests) = client::send(sender, head, Bytes::new(), false).await.unwrap();
@@ -125,7 +124,7 @@ mod tests {
     async fn a_flush_that_waits_for_the_socket_is_completed() {
         let exchange = async {
             let (mut requests, mut messages) = call().await;
-            requests.send_data(frame::of(&[7; 5_000]).into(), false).unwrap();
+            requests.send_data(prefix::prepend(&[7; 5_000]).into(), false).unwrap();
             messages.next(5_000).await.unwrap().unwrap().bytes
         };
         let received = tokio::time::timeout(Duration::from_secs(30), exchange).await;
@@ -137,7 +136,7 @@ mod tests {
         let (mut requests, mut messages) = call().await;
         for message in [&b"first"[..], b"", b"third"] {
             let mut received = None;
-            for byte in frame::of(message) {
+            for byte in prefix::prepend(message) {
                 requests.send_data(vec![byte].into(), false).unwrap();
                 assert!(received.is_none() && messages.has_more().await.unwrap());
                 tokio::select! {

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use grpc::client::{self, Responses, Stream};
-use grpc::{Code, frame};
+use grpc::headers::read_status;
+use grpc::{Code, Transport, client};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
 use hyper::header::{CONTENT_TYPE, HOST};
@@ -131,38 +131,35 @@ impl Endpoint {
         let request = request.body(Full::new(Bytes::copy_from_slice(message)))?;
         let (head, body) = sender.send_request(request).await?.into_parts();
         if !head.status.is_success() {
-            return judge_http(head.status);
+            return refuse_request(head.status);
+        }
+        // A server that has only gRPC may answer with its own status, and 200.
+        if let Some(Err(error)) = read_status(&head.headers) {
+            return refuse_call(error);
         }
         Ok(partial_success(&Limited::new(body, MAX_RESPONSE).collect().await?.to_bytes()))
     }
 
     /// Sends one request over gRPC.
-    async fn call(&self, stream: Box<dyn Stream>, message: &[u8], headers: &HeaderMap) -> Outcome {
+    async fn call(
+        &self,
+        stream: Box<dyn Transport>,
+        message: &[u8],
+        headers: &HeaderMap,
+    ) -> Outcome {
         let scheme = if self.has_tls { "https" } else { "http" };
-        let mut head = client::head(format!("{scheme}://{}{}", self.address, self.path).parse()?);
-        for (name, value) in headers {
-            head.headers_mut().append(name, value.clone());
-        }
-        let (sender, driver) = client::open(stream, &h2::client::Builder::new(), None).await?;
+        let url = format!("{scheme}://{}{}", self.address, self.path).parse()?;
+        let (sender, driver) = client::open(stream, &client::settings(), None).await?;
         tokio::spawn(driver);
-        let (response, _) = client::send(sender, head, frame::of(message).into(), true).await?;
-        let responses = Responses::begin(response).await?;
+        let responses = client::call(sender, url, headers.clone(), message).await?;
         if !responses.status.is_success() {
-            return judge_http(responses.status);
+            return refuse_request(responses.status);
         }
-        match responses.only(MAX_RESPONSE).await {
-            Ok(message) => Ok(partial_success(&message.unwrap_or_default())),
-            Err(grpc::Error::Status(code, _)) => {
-                let why = format!("it has answered with gRPC's status \"{}\"", code as u8);
-                refuse(why, GRPC_RETRIES.contains(&code))
-            }
-            Err(grpc::Error::NoStatus(_)) => Err("it has answered without a status of gRPC".into()),
-            Err(grpc::Error::Transport(error)) => Err(error.into()),
-            Err(error) => Err(error.into()),
-        }
+        let message = responses.into_message(MAX_RESPONSE).await;
+        message.map_or_else(refuse_call, |it| Ok(partial_success(&it.unwrap_or_default())))
     }
 
-    async fn connect(&self, tls: Option<&TlsSource>) -> Result<Box<dyn Stream>, Failure> {
+    async fn connect(&self, tls: Option<&TlsSource>) -> Result<Box<dyn Transport>, Failure> {
         let stream = TcpStream::connect(&self.address).await?;
         stream.set_nodelay(true)?;
         if !self.has_tls {
@@ -175,8 +172,20 @@ impl Endpoint {
     }
 }
 
-fn judge_http(status: StatusCode) -> Outcome {
+fn refuse_request(status: StatusCode) -> Outcome {
     refuse(format!("it has answered {status}"), HTTP_RETRIES.contains(&status.as_u16()))
+}
+
+fn refuse_call(error: grpc::Error) -> Outcome {
+    match error {
+        grpc::Error::Status(code, _) => {
+            let why = format!("it has answered with gRPC's status \"{}\"", code as u8);
+            refuse(why, GRPC_RETRIES.contains(&code))
+        }
+        grpc::Error::NoStatus(_) => Err("it has answered without a status of gRPC".into()),
+        grpc::Error::Transport(error) => Err(error.into()),
+        error => Err(error.into()),
+    }
 }
 
 fn refuse(why: String, may_retry: bool) -> Outcome {

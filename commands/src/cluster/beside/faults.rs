@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::cluster::up::{Cluster, UpFlags};
-use crate::print::print_notice;
 use children::{NodeOutput, NodeProcesses, Output, free_ports};
 use model::{NodeId, Random};
 use node::request_queue::lock;
 
 use super::NODES;
+use crate::cluster::up::{Cluster, UpFlags};
+use crate::print::print_notice;
 
 /// The chances at each of the two calls a second: one in this many. Each service has a fault about
 /// every 6 s, which lasts about 2 s. One fault in five kills all its nodes.

@@ -6,10 +6,11 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::cluster::up::UpFlags;
-use crate::print::print_notice;
 use children::{Output, PORTS_PER_NODE, Process};
 use serde_json::Value;
+
+use crate::cluster::up::UpFlags;
+use crate::print::print_notice;
 
 /// The number of its nodes.
 pub const NODES: u16 = 3;

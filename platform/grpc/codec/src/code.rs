@@ -1,5 +1,6 @@
 //! The status codes.
 
+use serde::de::value::{Error, U32Deserializer};
 use serde::{Deserialize, Serialize};
 
 /// A status code of gRPC other than `OK`. `code as u8` is its number.
@@ -20,7 +21,6 @@ pub enum Code {
     OutOfRange,
     Unimplemented,
     Internal,
-    /// From Synod's Bigtable: the request has had no effect and never will. A retry is safe.
     Unavailable,
     DataLoss,
     Unauthenticated,
@@ -29,25 +29,9 @@ pub enum Code {
 impl Code {
     /// Returns the code with a number. A number that gRPC does not define is `Unknown`.
     pub fn from_number(number: u64) -> Code {
-        use Code::*;
-        let all = [
-            Cancelled,
-            Unknown,
-            InvalidArgument,
-            DeadlineExceeded,
-            NotFound,
-            AlreadyExists,
-            PermissionDenied,
-            ResourceExhausted,
-            FailedPrecondition,
-            Aborted,
-            OutOfRange,
-            Unimplemented,
-            Internal,
-            Unavailable,
-            DataLoss,
-            Unauthenticated,
-        ];
-        all.into_iter().find(|code| *code as u64 == number).unwrap_or(Unknown)
+        // Serde counts the variants from 0, and gRPC from 1.
+        let index =
+            U32Deserializer::<Error>::new(u32::try_from(number).unwrap_or(0).wrapping_sub(1));
+        Code::deserialize(index).unwrap_or(Code::Unknown)
     }
 }

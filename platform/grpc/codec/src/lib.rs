@@ -4,7 +4,7 @@
 extern crate alloc;
 
 mod code;
-pub mod frame;
+pub mod prefix;
 pub mod protobuf;
 
 pub use code::Code;

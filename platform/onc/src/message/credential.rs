@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
-use crate::xdr::{Decoder, Encoded, Encoder, Error, Text, Xdr};
 use serde::{Deserialize, Serialize};
 
 use super::{AuthError, MAX_AUTH};
+use crate::xdr::{Decoder, Encoded, Encoder, Error, Text, Xdr};
 
 const AUTH_NONE: u32 = 0;
 const AUTH_SYS: u32 = 1;

@@ -18,10 +18,11 @@
 mod credential;
 mod refusal;
 
-use crate::xdr::{Decoder, Encoded, Encoder, Error, Xdr};
 use bytes::Bytes;
 pub use credential::{AuthSys, Credential, Session, Stamp};
 pub use refusal::{AuthError, Refusal};
+
+use crate::xdr::{Decoder, Encoded, Encoder, Error, Xdr};
 
 /// The program that opens sessions, from the range that RFC 5531 leaves to users. Procedure 1 of
 /// version 1 takes a session that the client has, or zeros, and returns it or a new one.

@@ -2,8 +2,9 @@
 
 use core::fmt::{self, Display};
 
-use crate::xdr::{Decoder, Encoder, Error, Xdr};
 use serde::{Deserialize, Serialize};
+
+use crate::xdr::{Decoder, Encoder, Error, Xdr};
 
 const ACCEPTED: u32 = 0;
 const DENIED: u32 = 1;

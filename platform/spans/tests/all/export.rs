@@ -33,14 +33,16 @@ fn sampled_spans_reach_a_collector_that_fails_at_first() {
 
     // OTLP forbids a retry after a refusal, and after a partial success that rejects a span.
     let partial = b"\x0a\x06\x08\x01\x12\x02no";
-    for (status, body) in [("400 Bad Request", &b""[..]), ("200 OK", partial), ("503 Busy", b"")] {
+    let refusals =
+        [("400 Bad Request", &b""[..]), ("200 OK", partial), ("200 OK\r\ngrpc-status: x", b"")];
+    for (status, body) in refusals.into_iter().chain([("503 Busy", &b""[..])]) {
         span.run(|| drop(Span::here("next", Kind::Client)));
         assert_eq!(
             answer(&listener, status, body).windows(4).filter(|it| it == b"next").count(),
             1
         );
     }
-    assert_eq!(spans::counts(), Counts { sent: 1, dropped: 2 });
+    assert_eq!(spans::counts(), Counts { sent: 1, dropped: 3 });
 
     // The mean is 1,000 and the standard deviation 31.
     let sampled = (0..16_000).filter(|_| request("").is_recorded()).count();

@@ -11,7 +11,7 @@ pub const SYNOD: HeaderValue = HeaderValue::from_static("synod");
 /// A page of a scan leaves with one system call, though `h2` cuts it into frames of 16 KiB.
 pub const WRITE_BYTES: usize = 128 << 10;
 
-/// Returns the error of a call that has failed.
-pub fn failed(error: grpc::Error) -> Error {
+/// Converts the failure of a call to an error of the API.
+pub fn api_error(error: grpc::Error) -> Error {
     Error::new(error.code(), error.to_string())
 }

@@ -2,7 +2,7 @@
 
 use bigtable_rows::{Error, limits};
 use bytes::Bytes;
-use grpc::frame::{PREFIX_BYTES, with_length};
+use grpc::prefix::{PREFIX_BYTES, with_length};
 use grpc::protobuf::{Content, OpenMessage, take_field};
 
 /// Two bytes hold the lengths from 128 to 16,383, so values of a usual size never move.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The reason why a request has failed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Error {
-    /// The kind of the failure.
+    /// The kind of the failure. After `Unavailable`, the request has had no effect and never will.
     pub code: Code,
     /// A sentence that says what was wrong, and what to do.
     pub message: String,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use api::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
 use bytes::Bytes;
 use grpc::client::{self, HTTP2, Responses};
-use grpc::{Error, frame};
+use grpc::{Error, Transport, prefix};
 use h2::SendStream;
 use h2::client::SendRequest;
 use http::HeaderValue;
@@ -69,7 +69,7 @@ impl Connection {
         let is_socket = scheme.starts_with("unix");
         let address = if is_socket { "localhost" } else { place.trim_end_matches('/') };
         let open = async {
-            let stream: Box<dyn client::Stream> = match is_socket {
+            let stream: Box<dyn Transport> = match is_socket {
                 true => Box::new(UnixStream::connect(place).await?),
                 false => Box::new(connect(address).await?),
             };
@@ -144,7 +144,7 @@ impl Connection {
             request.headers_mut().insert(spans::HEADER, text);
         }
         let begin = async {
-            let first = frame::of(message).into();
+            let first = prefix::prepend(message).into();
             let sent = client::send(self.requests.clone(), request, first, is_last);
             let (response, requests) = sent.await?;
             let responses = Responses::begin(response).await?;
@@ -157,7 +157,7 @@ impl Connection {
 impl Stream {
     /// Sends a further request.
     pub fn send(&mut self, request: &impl Message) -> Result<(), Failure> {
-        let sent = self.requests.send_data(frame::of(&request.encode_to_vec()).into(), false);
+        let sent = self.requests.send_data(prefix::prepend(&request.encode_to_vec()).into(), false);
         sent.map_err(|error| Failure::Refused(format!("the stream has ended: {error}")))
     }
 
@@ -206,7 +206,7 @@ async fn connect(host_and_port: &str) -> io::Result<TcpStream> {
 
 /// Begins HTTP/2 on a new connection, within TLS if there is a connector.
 async fn begin(
-    mut stream: Box<dyn client::Stream>,
+    mut stream: Box<dyn Transport>,
     address: &str,
     tls: Option<&TlsConnector>,
 ) -> io::Result<SendRequest<Bytes>> {

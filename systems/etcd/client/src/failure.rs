@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+/// Parts of the errors that refuse a user, rather than a token that a new login replaces.
 const DENIALS: [&str; 4] = [
     "permission denied",
     "user name is empty",

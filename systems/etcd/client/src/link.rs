@@ -5,7 +5,7 @@ use std::time::Duration;
 use api::etcd::etcdserverpb as pb;
 use prost::Message;
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::access::Access;
 use crate::connection::{Connection, Stream};
@@ -69,12 +69,14 @@ impl Link {
     ) -> Result<R::Response, Failure> {
         let connection = self.connect().await?;
         let message = request.encode_to_vec();
-        self.limit(time, connection.request(R::SERVICE, R::METHOD, &message)).await
+        let response = connection.request(R::SERVICE, R::METHOD, &message);
+        timeout(time, response).await.map_err(|_| self.silence(time))?
     }
 
     /// Opens a stream of watchers with its first request, which has `time`.
     pub async fn watch(&self, first: &pb::WatchRequest, time: Duration) -> Result<Stream, Failure> {
-        self.limit(time, self.connect().await?.open_stream("Watch", "Watch", first)).await
+        let stream = self.connect().await?.open_stream("Watch", "Watch", first);
+        timeout(time, stream).await.map_err(|_| self.silence(time))?
     }
 
     /// Returns whether its connection was opened.
@@ -88,16 +90,36 @@ impl Link {
     }
 
     async fn connect(&self) -> Result<&Connection, Failure> {
-        let open = || self.limit(self.login_timeout, Connection::open(&self.address, &self.access));
+        // The wait for another caller's attempt counts, because that caller may give up.
+        let deadline = Instant::now() + self.login_timeout;
+        let open = || async move {
+            let opened = timeout_at(deadline, Connection::open(&self.address, &self.access)).await;
+            opened.map_err(|_| self.silence(self.login_timeout))?
+        };
         self.connection.get_or_init(open).await.as_ref().map_err(Failure::clone)
     }
 
-    async fn limit<T>(
-        &self,
-        time: Duration,
-        work: impl Future<Output = Result<T, Failure>>,
-    ) -> Result<T, Failure> {
-        let silent = |_| Failure::Broken(format!("{} has not answered in {time:?}", self.address));
-        timeout(time, work).await.map_err(silent)?
+    fn silence(&self, time: Duration) -> Failure {
+        Failure::Broken(format!("{} has not answered in {time:?}", self.address))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_wait_for_a_caller_that_gives_up_counts_towards_the_login_timeout() {
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let access = Access::new(Some(("name".into(), "password".into())));
+        let limit = Duration::from_millis(200);
+        let link = Link::new(&silent.local_addr().unwrap().to_string(), &access, limit);
+        let [mut first, mut second] = [(); 2].map(|()| Box::pin(link.connect()));
+        assert!((&mut first).now_or_never().is_none() && (&mut second).now_or_never().is_none());
+        tokio::time::sleep(2 * limit).await;
+        drop(first);
+        assert!(matches!(second.now_or_never(), Some(Err(Failure::Broken(_)))));
     }
 }

@@ -50,7 +50,10 @@ impl Remote {
 
     /// Sends a request on a connection of its own, and returns a response with any status.
     pub async fn fetch(&self, head: Builder, body: Bytes) -> Result<Response<Bytes>, String> {
-        let head = self.authorize(head.header(HOST, self.host()));
+        let mut head = head.header(HOST, self.host());
+        if let Some(value) = self.authorization() {
+            head = head.header(AUTHORIZATION, value);
+        }
         let exchange = tokio::time::timeout(self.timeout, self.exchange(head, body)).await;
         let response = exchange.unwrap_or_else(|_| Err("it does not respond in time".into()));
         response.map_err(|why| format!("cannot reach {}: {why}", self.url))
@@ -67,10 +70,9 @@ impl Remote {
         Err(format!("{} responds with {}. {why}", self.url, response.status()))
     }
 
-    /// Adds the token to a request.
-    pub fn authorize(&self, head: Builder) -> Builder {
-        let Some(token) = &self.token else { return head };
-        head.header(AUTHORIZATION, format!("Bearer {}", token.current()))
+    /// Returns the header's value that presents the token.
+    pub fn authorization(&self) -> Option<String> {
+        self.token.as_ref().map(|token| format!("Bearer {}", token.current()))
     }
 
     pub fn host(&self) -> String {

@@ -24,7 +24,8 @@ const FEATURES: &str = "features.txt";
 const SUPERSEDED: &str = "superseded.txt";
 
 /// The crates in `systems` that the manual offers as libraries. The types of the others may gain
-/// variants and fields.
+/// variants and fields. etcd's client and the platform are promised whole, on purpose: other
+/// systems and released crates expose their types.
 const OFFERED: &[&str] = &[
     "etcd",
     "gfs/beside",

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use bigtable_rows::{Code, Error};
 use bytes::Bytes;
-use grpc::client::{self, HTTP2, Responses, Stream};
+use grpc::Transport;
+use grpc::client::{self, HTTP2, Responses};
 use grpc::headers::TIMEOUT;
 use h2::client::{ResponseFuture, SendRequest};
 use http::header::{AUTHORIZATION, SERVER};
@@ -17,7 +18,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::rustls::{self, CertificateError};
 
 use super::{ClientOptions, Received, distrust, unreadable};
-use crate::transport::{FEATURES, SYNOD, TRACEPARENT, WRITE_BYTES, failed};
+use crate::transport::{FEATURES, SYNOD, TRACEPARENT, WRITE_BYTES, api_error};
 
 /// The time in which a server must answer a new connection, before the next server is tried.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -93,7 +94,7 @@ async fn greet(
 ) -> Result<SendRequest<Bytes>, Failure> {
     let tcp = TcpStream::connect(address.as_str()).await?;
     tcp.set_nodelay(true)?;
-    let mut stream: Box<dyn Stream> = Box::new(tcp);
+    let mut stream: Box<dyn Transport> = Box::new(tcp);
     if let Some(config) = &options.tls {
         stream = client::secure(stream, config.clone().into(), address.host(), HTTP2).await?;
     }
@@ -132,14 +133,14 @@ fn explain(failure: &Failure) -> String {
 }
 
 async fn receive(response: ResponseFuture, received: &mut Received) -> Result<bool, Error> {
-    let mut responses = Responses::begin(response).await.map_err(failed)?;
+    let mut responses = Responses::begin(response).await.map_err(api_error)?;
     let is_synod = responses.headers.get(SERVER) == Some(&SYNOD);
     // The call has begun, so only the server's own status can say that it has had no effect.
-    let judge = |error| match error {
+    let to_error = |error| match error {
         grpc::Error::Status(code, text) => distrust(Error::new(code, text), is_synod),
         error => Error::new(Code::Unknown, error.to_string()),
     };
-    while let Some(message) = responses.messages.next(RESPONSE_BYTES).await.map_err(judge)? {
+    while let Some(message) = responses.messages.next(RESPONSE_BYTES).await.map_err(to_error)? {
         match received {
             Received::Messages(all) => all.push(message.bytes),
             // A page ends only when more arrives, so that a short read needs one call.
@@ -149,7 +150,7 @@ async fn receive(response: ResponseFuture, received: &mut Received) -> Result<bo
             Received::Rows { reader, .. } => reader.push(&message.bytes).map_err(unreadable)?,
         }
     }
-    responses.finish().await.map_err(judge)?;
+    responses.finish().await.map_err(to_error)?;
     if let Received::Rows { reader, is_complete, .. } = received {
         reader.finish()?;
         *is_complete = true;

@@ -21,7 +21,7 @@ use crate::messages::calls::{Call, decoder};
 use crate::messages::chunks::write_chunks;
 use crate::messages::responses::{Shape, mismatch};
 use crate::messages::schemas::write_duration;
-use crate::transport::{TRACEPARENT, failed};
+use crate::transport::{TRACEPARENT, api_error};
 use crate::wire::{Reader, encode};
 
 /// The ranges of a read that one request to the store has. Each page repeats the ranges that are
@@ -92,8 +92,8 @@ async fn receive(
 ) -> Result<(Bytes, Option<Claim>), Error> {
     let limit = shared.max_request_bytes;
     let mut messages = Messages::new(body, Some(shared.requests.claim(0)));
-    let first = messages.next(limit).await.map_err(failed)?;
-    let has_more = messages.has_more().await.map_err(failed)?;
+    let first = messages.next(limit).await.map_err(api_error)?;
+    let has_more = messages.has_more().await.map_err(api_error)?;
     let (Some(Message { bytes: message, is_compressed, .. }), false) = (first, has_more) else {
         return Err(Error::unimplemented("The call must have exactly one message."));
     };
@@ -108,9 +108,9 @@ async fn receive(
     loop {
         let read = inflater.by_ref().take(1 << 20).read_to_end(&mut plain);
         match read.map_err(|_| Error::invalid("The message is not valid gzip."))? {
-            _ if plain.len() > limit => return Err(failed(grpc::Error::TooLarge(limit))),
+            _ if plain.len() > limit => return Err(api_error(grpc::Error::TooLarge(limit))),
             0 => return Ok((plain.into(), Some(claim))),
-            count => claim.admit(count).map_err(failed)?,
+            count => claim.admit(count).map_err(api_error)?,
         }
         // A megabyte takes milliseconds, and other calls share the thread.
         tokio::task::yield_now().await;

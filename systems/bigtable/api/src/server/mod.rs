@@ -10,9 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bigtable_rows::{Error, Request, Response};
-use grpc::Budget;
-use grpc::client::Stream;
 use grpc::server::Connection;
+use grpc::{Budget, Transport};
 use net::Token;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
@@ -106,12 +105,12 @@ impl Server {
         }
     }
 
-    fn start(&self, stream: Box<dyn Stream>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn start(&self, stream: Box<dyn Transport>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(serve_connection(self.0.clone(), stream))
     }
 }
 
-async fn serve_connection(shared: Arc<Shared>, stream: Box<dyn Stream>) {
+async fn serve_connection(shared: Arc<Shared>, stream: Box<dyn Transport>) {
     let mut settings = h2::server::Builder::new();
     settings
         .initial_window_size(WINDOW_BYTES)

@@ -13,7 +13,7 @@ use h2::server::SendResponse;
 use http::header::SERVER;
 use http::{HeaderMap, HeaderValue, Response, StatusCode};
 
-use crate::transport::{SYNOD, failed};
+use crate::transport::{SYNOD, api_error};
 
 /// Sends the headers, messages and status of one call.
 pub struct Responder {
@@ -51,7 +51,7 @@ impl Responder {
         }));
         let stream = match &mut self.stream {
             Some(stream) => {
-                wait_for_room(stream).await.map_err(failed)?;
+                wait_for_room(stream).await.map_err(api_error)?;
                 stream
             }
             none => none.insert(self.respond.send_response(head(), false).map_err(|_| gone())?),
@@ -106,5 +106,5 @@ fn head() -> Response<()> {
 }
 
 fn gone() -> Error {
-    failed(grpc::Error::Cancelled)
+    api_error(grpc::Error::Cancelled)
 }

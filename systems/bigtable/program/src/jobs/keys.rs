@@ -65,7 +65,8 @@ fn encode_operation(operation: Operation) -> pb::RequestOp {
 fn decode_key(key: KeyValue) -> StoredKey {
     StoredKey {
         name: String::from_utf8_lossy(&key.key).into(),
-        value: key.value,
+        // A slice would keep the whole buffer of the connection alive.
+        value: Bytes::copy_from_slice(&key.value),
         revision: key.mod_revision as u64,
         version: key.version as u64,
         lease: (key.lease != 0).then_some(key.lease),

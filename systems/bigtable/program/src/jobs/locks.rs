@@ -24,7 +24,7 @@ pub struct LockAccess {
     pub access: Access,
 }
 
-/// The client.
+/// Carries out the database's requests at any node of the lock service.
 pub struct LockClient(Client);
 
 impl LockClient {

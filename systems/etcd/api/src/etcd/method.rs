@@ -1,7 +1,7 @@
 //! The methods of the KV service, from the bytes of a request to those of its response.
 
 use bytes::{BufMut, Bytes};
-pub use grpc_codec::frame::PREFIX_BYTES as MESSAGE_HEADER;
+pub use grpc_codec::prefix::PREFIX_BYTES as MESSAGE_HEADER;
 use prost::Message;
 use store::etcd::{Command, Query, Reply};
 use tonic::Status;

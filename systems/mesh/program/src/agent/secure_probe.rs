@@ -3,10 +3,8 @@
 use std::error::Error;
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
-use grpc::client::{self, Responses, Stream};
-use grpc::frame;
-use hyper::Uri;
+use grpc::{Transport, client};
+use hyper::{HeaderMap, Uri};
 use mesh::HttpOptions;
 use node::tls::{Credentials, explain_io};
 use prost::Message;
@@ -21,7 +19,7 @@ const MAX_RESPONSE: usize = 1024;
 pub type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// Connects to the host of a URL, with TLS if the URL asks for it.
-pub async fn connect(url: &Uri, options: &HttpOptions) -> Outcome<Box<dyn Stream>> {
+pub async fn connect(url: &Uri, options: &HttpOptions) -> Outcome<Box<dyn Transport>> {
     let host = url.host().ok_or("the URL has no host")?;
     let has_tls = url.scheme_str() == Some("https");
     let port = url.port_u16().unwrap_or(if has_tls { 443 } else { 80 });
@@ -40,24 +38,18 @@ pub async fn connect(url: &Uri, options: &HttpOptions) -> Outcome<Box<dyn Stream
 /// Asks a server of gRPC whether it serves a service. The empty name stands for all.
 pub async fn check_grpc(url: &Uri, service: &str, options: &HttpOptions) -> Outcome<()> {
     let stream = connect(url, options).await?;
-    let (sender, connection) = client::open(stream, &h2::client::Builder::new(), None).await?;
-    let mut call = std::pin::pin!(call(sender, url, service));
-    tokio::select! {
-        result = &mut call => return result,
-        ended = connection => ended?,
-    }
-    call.await
-}
-
-async fn call(sender: h2::client::SendRequest<Bytes>, url: &Uri, service: &str) -> Outcome<()> {
-    let request = frame::of(&HealthCheckRequest { service: service.into() }.encode_to_vec());
-    let exchange = async {
-        let (response, _) =
-            client::send(sender, client::head(url.clone()), request.into(), true).await?;
-        Responses::begin(response).await?.only(MAX_RESPONSE).await
+    let (sender, connection) = client::open(stream, &client::settings(), None).await?;
+    let request = HealthCheckRequest { service: service.into() }.encode_to_vec();
+    let mut call = std::pin::pin!(async {
+        let responses = client::call(sender, url.clone(), HeaderMap::new(), &request).await?;
+        responses.into_message(MAX_RESPONSE).await
+    });
+    let message = tokio::select! {
+        message = &mut call => message,
+        ended = connection => ended.map(|()| call)?.await,
     };
-    let message = exchange.await.map_err(explain)?.ok_or("the response has no message")?;
-    match HealthCheckResponse::decode(&message[..])?.status() {
+    let message = message.map_err(explain)?.ok_or("the response has no message")?;
+    match HealthCheckResponse::decode(message)?.status() {
         ServingStatus::Serving => Ok(()),
         other => Err(format!("the status is {}", other.as_str_name()).into()),
     }

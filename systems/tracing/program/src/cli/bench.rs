@@ -2,19 +2,14 @@
 
 use std::error::Error;
 
-use bytes::Bytes;
 use clap::Args;
 use commands::cluster::bench::{self, BenchFlags, Target, WARM_UP};
 use commands::failure::Failure;
 use dapper::draft::{self, Draft};
 use futures_util::future::try_join_all;
-use grpc::frame;
-use grpc::headers::{CONTENT, read_status};
-use http_body_util::{BodyExt, Full};
-use hyper::Request;
-use hyper::client::conn::http2::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, TE};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use grpc::client::{self, HTTP2};
+use hyper::HeaderMap;
+use hyper::header::AUTHORIZATION;
 use measure::{Measurement, Round};
 use model::Random;
 
@@ -107,20 +102,34 @@ impl Measured {
         round: &Round,
         random: &mut Random,
     ) -> Result<(), Box<dyn Error>> {
-        let stream = TokioIo::new(self.remote.tls.connect(&self.remote.url, "h2").await?);
-        let (mut sender, connection) = http2::handshake(TokioExecutor::new(), stream).await?;
+        let stream = Box::new(self.remote.tls.connect(&self.remote.url, HTTP2).await?);
+        let (sender, connection) = client::open(stream, &client::settings(), None).await?;
         tokio::spawn(connection);
         let (path, encode) = match is_jaeger {
             true => (JAEGER_SPANS, shop::as_jaeger as fn(&[Draft]) -> _),
             false => (GRPC_TRACES, draft::export as _),
         };
+        let url: hyper::Uri = format!("http://{}{path}", self.remote.host()).parse()?;
         let mut due = round.next().await;
         while due.is_some() {
             let orders = (0..EXPORT_SPANS / 2).map(|_| Order::draw(random, now(), 8));
             let orders = Vec::from_iter(orders);
             for service in 0..TRACE.len() / 2 {
-                let call = self.call(&mut sender, path, shop::export(&orders, service, encode));
-                let status = tokio::time::timeout(self.remote.timeout, call).await??;
+                let message = shop::export(&orders, service, encode);
+                let mut headers = HeaderMap::new();
+                if let Some(value) = self.remote.authorization() {
+                    headers.insert(AUTHORIZATION, value.parse()?);
+                }
+                let call = async {
+                    client::call(sender.clone(), url.clone(), headers, &message)
+                        .await?
+                        .finish()
+                        .await
+                };
+                let status = match tokio::time::timeout(self.remote.timeout, call).await? {
+                    Err(grpc::Error::Transport(error)) => return Err(error.into()),
+                    status => status.map_err(|error| error.to_string()),
+                };
                 if let Some(from) = due {
                     round.record(from, status);
                     due = round.next().await;
@@ -128,22 +137,5 @@ impl Measured {
             }
         }
         Ok(())
-    }
-
-    /// Makes a call of gRPC, and returns its status.
-    async fn call(
-        &self,
-        sender: &mut SendRequest<Full<Bytes>>,
-        path: &str,
-        message: Vec<u8>,
-    ) -> Result<Result<(), String>, Box<dyn Error>> {
-        let head = Request::post(format!("http://{}{path}", self.remote.host()));
-        let head = self.remote.authorize(head.header(CONTENT_TYPE, CONTENT).header(TE, "trailers"));
-        sender.ready().await?;
-        let response = sender.send_request(head.body(frame::of(&message).into())?).await?;
-        let (head, body) = response.into_parts();
-        let body = body.collect().await?;
-        let last = body.trailers().unwrap_or(&head.headers);
-        Ok(read_status(last).map_or(Err("no status".into()), |it| it.map_err(|it| it.to_string())))
     }
 }

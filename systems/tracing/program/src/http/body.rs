@@ -69,7 +69,7 @@ impl Budget {
         let mut held = Held { bytes: Vec::new(), permit: None, alive: Arc::default() };
         let read = async {
             while (held.bytes.len() as u64).saturating_add(body.size_hint().lower())
-                <= (MAX_EXPORT_BYTES + grpc::frame::PREFIX_BYTES) as u64
+                <= (MAX_EXPORT_BYTES + grpc::prefix::PREFIX_BYTES) as u64
             {
                 let Some(frame) = body.frame().await else { return Ok(()) };
                 let frame = frame.map_err(|why| Refusal::invalid(format!("{why}.")))?;

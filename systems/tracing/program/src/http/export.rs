@@ -7,8 +7,8 @@ use std::io::Read;
 use dapper::batch::Batch;
 use dapper::wire::{Content, put_message};
 use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
-use grpc::frame::{self, PREFIX_BYTES};
 use grpc::headers::{ACCEPT_ENCODING, CONTENT, ENCODING, write_failure, write_success};
+use grpc::prefix::{self, PREFIX_BYTES};
 use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Response, StatusCode};
@@ -119,7 +119,7 @@ impl Format {
         }
         let mut trailers = HeaderMap::with_capacity(1);
         write_success(&mut trailers);
-        self.response(Body { bytes: frame::of(&message).into(), trailers: Some(trailers) })
+        self.response(Body { bytes: prefix::prepend(&message).into(), trailers: Some(trailers) })
     }
 
     /// Returns a status of gRPC, or a message `google.rpc.Status`.
@@ -181,7 +181,7 @@ pub fn unsupported(why: &str) -> Refusal {
 
 /// Returns whether the only message of a call is compressed, and its bytes.
 pub fn split_grpc(body: &[u8]) -> Result<(bool, &[u8])> {
-    match (body.split_first_chunk::<PREFIX_BYTES>(), frame::announced_length(body)) {
+    match (body.split_first_chunk::<PREFIX_BYTES>(), prefix::announced_length(body)) {
         (Some(([flag @ 0..=1, ..], message)), Some(length)) if length == message.len() => {
             Ok((*flag == 1, message))
         }

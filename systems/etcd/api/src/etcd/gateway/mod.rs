@@ -171,7 +171,7 @@ impl Route {
 
 /// Removes the next message of gRPC from the front of the bytes, if it is complete.
 pub fn take_message(bytes: &mut BytesMut) -> Option<BytesMut> {
-    let length = grpc_codec::frame::announced_length(bytes)?;
+    let length = grpc_codec::prefix::announced_length(bytes)?;
     if bytes.len() < MESSAGE_HEADER + length {
         return None;
     }

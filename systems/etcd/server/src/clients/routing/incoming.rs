@@ -6,7 +6,7 @@ use std::task::{Context, Poll, ready};
 
 use api::etcd::MESSAGE_HEADER;
 use bytes::Bytes;
-use grpc::frame::announced_length;
+use grpc::prefix::announced_length;
 use h2::RecvStream;
 use http_body::{Body, Frame};
 use tonic::Status;

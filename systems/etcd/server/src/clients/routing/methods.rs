@@ -178,7 +178,7 @@ fn encode(message: &impl Message) -> Bytes {
     let mut bytes = Vec::with_capacity(MESSAGE_HEADER + message.encoded_len());
     bytes.resize(MESSAGE_HEADER, 0);
     message.encode(&mut bytes).expect("A vector grows.");
-    grpc::frame::with_length(bytes).into()
+    grpc::prefix::with_length(bytes).into()
 }
 
 fn respond(

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use grpc::frame::with_length;
+use grpc::prefix::with_length;
 use tonic::Status;
 
 /// Returns a complete message without compression. Both have their headers.

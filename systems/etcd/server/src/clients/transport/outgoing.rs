@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use api::etcd::MESSAGE_HEADER;
 use bytes::Bytes;
-use grpc::frame::announced_length;
+use grpc::prefix::announced_length;
 use h2::SendStream;
 use http_body_util::BodyExt;
 use tonic::body::Body;
