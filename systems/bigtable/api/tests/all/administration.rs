@@ -6,15 +6,13 @@ use bigtable_api::{MemoryStore, Options, Store};
 use bigtable_rows::{
     Administration, Backup, Code, Error, Instance, Page, Request, Response, Schema,
 };
+use grpc::prefix::PREFIX_BYTES;
 
 use crate::protocol::{Raw, field};
 use crate::{TABLE, create};
 
 const INSTANCE: &str = "projects/p/instances/i";
 const CLUSTER: &str = "projects/p/instances/i/clusters/c";
-
-/// The flag and the length before a message of gRPC.
-const PREFIX: usize = 5;
 
 /// One instance with backups, beside tables in memory.
 #[derive(Clone, Default)]
@@ -59,23 +57,9 @@ impl Store for Catalog {
     }
 }
 
-/// Returns the contents of the fields with a number, of those that have a length.
-fn contents(mut message: &[u8], number: usize) -> Vec<&[u8]> {
-    fn varint(bytes: &mut &[u8]) -> usize {
-        let length = 1 + bytes.iter().position(|byte| *byte < 0x80).unwrap();
-        let digits = bytes.split_off(..length).unwrap().iter().rev();
-        digits.fold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f))
-    }
-    let mut found = Vec::new();
-    while !message.is_empty() {
-        let tag = varint(&mut message);
-        let length = varint(&mut message);
-        if tag & 7 == 2 {
-            let content = message.split_off(..length).unwrap();
-            found.extend((tag >> 3 == number).then_some(content));
-        }
-    }
-    found
+/// Returns the contents of the fields with a number.
+fn contents(message: &[u8], number: u32) -> Vec<&[u8]> {
+    grpc::protobuf::repeated(message, number).collect()
 }
 
 /// Returns the IDs in a page of two backups, and the token of the next page.
@@ -86,8 +70,8 @@ async fn list(raw: &Raw, filter: &str, token: &[u8]) -> Result<(Vec<String>, Vec
         let name = String::from_utf8_lossy(contents(backup, 1)[0]);
         name.rsplit('/').next().unwrap().to_string()
     };
-    let ids = contents(&response[PREFIX..], 1).into_iter().map(id).collect();
-    Ok((ids, contents(&response[PREFIX..], 2).concat()))
+    let ids = contents(&response[PREFIX_BYTES..], 1).into_iter().map(id).collect();
+    Ok((ids, contents(&response[PREFIX_BYTES..], 2).concat()))
 }
 
 #[tokio::test]
@@ -137,7 +121,7 @@ async fn every_operation_can_be_looked_up() {
         ("UpdateTable", vec![field(1, field(1, TABLE)), mask(2, "deletion_protection")]),
     ] {
         let operation = raw.call(method, &request.concat()).await.unwrap();
-        let name = field(1, contents(&operation[PREFIX..], 1)[0]);
+        let name = field(1, contents(&operation[PREFIX_BYTES..], 1)[0]);
         for look_up in ["GetOperation", "WaitOperation"] {
             assert_eq!(raw.call(look_up, &name).await.as_ref(), Ok(&operation), "{method}");
         }
@@ -146,10 +130,10 @@ async fn every_operation_can_be_looked_up() {
     let backup = format!("{CLUSTER}/backups/b");
     let restore = [field(1, INSTANCE), field(2, "r"), field(3, &backup), mask(6, "restore_info")];
     let operation = raw.call("RestoreTable", &restore.concat()).await.unwrap();
-    let table = contents(contents(&operation[PREFIX..], 5)[0], 2)[0];
+    let table = contents(contents(&operation[PREFIX_BYTES..], 5)[0], 2)[0];
     let origin = contents(contents(table, 6)[0], 2)[0];
     assert_eq!(contents(origin, 1), [backup.as_bytes()]);
-    let name = field(1, contents(&operation[PREFIX..], 1)[0]);
+    let name = field(1, contents(&operation[PREFIX_BYTES..], 1)[0]);
     assert_eq!(raw.call("GetOperation", &name).await, Err(Code::NotFound));
     let table = format!("{INSTANCE}/tables/r").into();
     let restored = Request::CreateTable { table, schema: Schema::default(), splits: Vec::new() };

@@ -69,7 +69,7 @@ use tokio::time::timeout;
 use tokio_util::either::Either;
 use tracing::warn;
 use transport::authority::Connection;
-use transport::connections::{self, ClientConnection, Listener};
+use transport::connections::{self, Listener, Slot, Stream};
 use transport::handshake::Acceptor;
 
 use crate::error::Error;
@@ -92,8 +92,8 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
         // The task ends with the runtime.
         spawn(async move {
             loop {
-                if let Some(stream) = connections::accept(&listener, &open).await {
-                    spawn(serve_connection(stream, acceptor.clone(), service.clone()));
+                if let Some((stream, slot)) = connections::accept(&listener, &open).await {
+                    spawn(serve_connection(stream, slot, acceptor.clone(), service.clone()));
                 }
             }
         });
@@ -121,7 +121,8 @@ pub async fn serve(ports: Ports, service: EtcdService) -> Result<(), Error> {
 
 /// Serves a connection in the protocol that the client speaks.
 async fn serve_connection(
-    stream: ClientConnection,
+    stream: Stream,
+    slot: Slot,
     acceptor: Arc<Acceptor>,
     service: Arc<EtcdService>,
 ) {
@@ -130,7 +131,8 @@ async fn serve_connection(
     };
     let has_tls = matches!(stream, Either::Right(_));
     let opening = timeout(PROTOCOL_TIMEOUT, Connection::open(stream)).await;
-    let Ok(Ok((stream, is_http2))) = opening else { return };
+    let Ok(Ok((mut stream, is_http2))) = opening else { return };
+    stream.slot = Some(slot);
     match (acceptor.listener.purpose, is_http2) {
         (Purpose::Http | Purpose::Metrics, true) => {
             return acceptor.log_refusal("a client", "gRPC is served at --listen-client-urls");

@@ -24,6 +24,12 @@ struct Node {
     thread: JoinHandle<Result<(), Error>>,
 }
 
+/// Returns the addresses of this many members.
+fn reserve(count: usize) -> Vec<Addresses> {
+    let address = || ports::reserve_address().into();
+    (0..count).map(|_| Addresses { clients: address(), peers: address() }).collect()
+}
+
 /// Starts a node and waits until it has opened its ports.
 fn start(members: &[Addresses], node: usize, data: &Path) -> Node {
     start_with_quota(members, node, data, DEFAULT_QUOTA)
@@ -75,12 +81,7 @@ async fn get(member: &Addresses, key: &'static str) -> Vec<u8> {
 
 #[test]
 fn a_cluster_serves_reads_and_writes_and_keeps_its_data_after_a_restart() {
-    let members: Vec<Addresses> = (0..3)
-        .map(|_| Addresses {
-            clients: ports::reserve_address().into(),
-            peers: ports::reserve_address().into(),
-        })
-        .collect();
+    let members = reserve(3);
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("A runtime can be created.");
@@ -120,10 +121,7 @@ fn a_cluster_serves_reads_and_writes_and_keeps_its_data_after_a_restart() {
 
 #[test]
 fn a_checkpoint_replaces_the_beginning_of_the_log() {
-    let members = vec![Addresses {
-        clients: ports::reserve_address().into(),
-        peers: ports::reserve_address().into(),
-    }];
+    let members = reserve(1);
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("A runtime can be created.");
@@ -160,10 +158,7 @@ fn a_checkpoint_replaces_the_beginning_of_the_log() {
 /// A full store refuses writes with etcd's error until clients have made room.
 #[test]
 fn a_full_store_accepts_deletes_and_then_writes_again() {
-    let members = vec![Addresses {
-        clients: ports::reserve_address().into(),
-        peers: ports::reserve_address().into(),
-    }];
+    let members = reserve(1);
     let data = tempfile::tempdir().expect("A folder can be created.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("A runtime can be created.");
@@ -199,10 +194,7 @@ fn a_full_store_accepts_deletes_and_then_writes_again() {
 /// Clients on the same machine can use a Unix socket instead of a port.
 #[test]
 fn a_node_listens_at_a_unix_socket_and_for_metrics() {
-    let members = vec![Addresses {
-        clients: ports::reserve_address().into(),
-        peers: ports::reserve_address().into(),
-    }];
+    let members = reserve(1);
     let data = tempfile::tempdir().expect("A folder can be created.");
     let file = data.path().join("socket");
     // An earlier process has left its socket.

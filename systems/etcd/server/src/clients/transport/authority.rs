@@ -12,6 +12,8 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use super::connections::Slot;
+
 /// The first bytes of a connection in HTTP/2.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -40,6 +42,8 @@ pub struct Connection<S> {
     /// The number of bytes at the front of the buffer that can be passed on.
     checked: usize,
     check: Check,
+    /// It is kept here, because a WebSocket outlives the task that has accepted it.
+    pub slot: Option<Slot>,
 }
 
 /// What is checked in the input.
@@ -68,7 +72,7 @@ impl<S: AsyncRead + Unpin> Connection<S> {
         let is_http2 = buffer.starts_with(PREFACE);
         let check = if is_http2 { Check::Undecided } else { Check::Nothing };
         let checked = if is_http2 { PREFACE.len() } else { buffer.len() };
-        let mut connection = Connection { stream, buffer, checked, check };
+        let mut connection = Connection { stream, buffer, checked, check, slot: None };
         connection.check_frames();
         Ok((connection, is_http2))
     }
@@ -231,7 +235,7 @@ pub fn fuzz(input: &[u8]) {
     let stream = ();
     let (size, rest) = input.split_first().unwrap_or((&1, &[]));
     let (buffer, check) = (PREFACE.to_vec(), Check::Undecided);
-    let mut connection = Connection { stream, buffer, checked: PREFACE.len(), check };
+    let mut connection = Connection { stream, buffer, checked: PREFACE.len(), check, slot: None };
     for piece in rest.chunks(usize::from(*size).max(1)) {
         connection.buffer.extend_from_slice(piece);
         connection.check_frames();

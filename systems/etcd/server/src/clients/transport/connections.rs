@@ -1,14 +1,13 @@
 //! Accepts the connections of clients. Some file descriptors stay reserved for the log and the
 //! peers: without one, the log would stop the node and the peers could not connect.
 
-use std::io::{self, IoSlice};
-use std::pin::Pin;
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
 
+use rustix::net::{RecvFlags, recv};
 use rustix::process::{Resource, getrlimit};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio_util::either::Either;
 
@@ -27,7 +26,11 @@ pub enum Listener {
 }
 
 /// A connection through a port or a Unix socket.
-type Stream = Either<TcpStream, UnixStream>;
+pub type Stream = Either<TcpStream, UnixStream>;
+
+/// A place among the open connections, whose number it holds. It lives as long as its connection.
+#[derive(Debug)]
+pub struct Slot(Arc<AtomicU64>);
 
 impl Listener {
     pub fn new(socket: Socket) -> io::Result<Listener> {
@@ -49,10 +52,10 @@ impl Listener {
 
 /// Accepts a connection and adds it to those that are open. Returns `None` if it has failed, or if
 /// it was closed at once because only the reserved file descriptors are left.
-pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<ClientConnection> {
+pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<(Stream, Slot)> {
     let stream = net::next_connection(|| listener.accept()).await;
     let open_before = open.fetch_add(1, Ordering::Relaxed);
-    let connection = ClientConnection { stream, peeked: None, open: open.clone() };
+    let slot = Slot(open.clone());
     // The limit can change while the process runs.
     let limit =
         getrlimit(Resource::Nofile).current.map(|files| files.saturating_sub(RESERVED_FILES));
@@ -60,84 +63,35 @@ pub async fn accept(listener: &Listener, open: &Arc<AtomicU64>) -> Option<Client
         return None;
     }
     // Without this option the system delays small responses, and a client waits for each of them.
-    if let Either::Left(stream) = &connection.stream {
+    if let Either::Left(stream) = &stream {
         stream.set_nodelay(true).ok()?;
     }
-    Some(connection)
+    Some((stream, slot))
 }
 
-/// A connection of a client. `open` is the number of all open connections.
-#[derive(Debug)]
-pub struct ClientConnection {
-    stream: Stream,
-    /// A byte that was received and not yet read.
-    peeked: Option<u8>,
-    open: Arc<AtomicU64>,
-}
-
-impl ClientConnection {
-    /// Returns the next byte, which remains to be read.
-    pub async fn peek(&mut self) -> io::Result<u8> {
-        let byte = self.read_u8().await?;
-        self.peeked = Some(byte);
-        Ok(byte)
-    }
-
-    /// Returns who the client is, for the log.
-    pub fn origin(&self) -> String {
-        let Either::Left(stream) = &self.stream else { return "a local client".into() };
-        let Ok(mut address) = stream.peer_addr() else { return "a client".into() };
-        address.set_ip(address.ip().to_canonical());
-        format!("the client {address}")
-    }
-}
-
-impl Drop for ClientConnection {
-    fn drop(&mut self) {
-        self.open.fetch_sub(1, Ordering::Relaxed);
-    }
-}
-
-impl AsyncRead for ClientConnection {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        if let Some(byte) = self.peeked.take_if(|_| buffer.remaining() > 0) {
-            buffer.put_slice(&[byte]);
-            return Poll::Ready(Ok(()));
+/// Returns the next byte, which remains to be read, unless the connection ends before it.
+pub async fn peek(stream: &Stream) -> Option<u8> {
+    let mut byte = [0];
+    let count = match stream {
+        Either::Left(port) => port.peek(&mut byte).await,
+        Either::Right(socket) => {
+            let peek = || Ok(recv(socket, &mut byte, RecvFlags::PEEK)?.0);
+            socket.async_io(Interest::READABLE, peek).await
         }
-        Pin::new(&mut self.stream).poll_read(context, buffer)
-    }
+    };
+    matches!(count, Ok(1)).then_some(byte[0])
 }
 
-impl AsyncWrite for ClientConnection {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
-    }
+/// Returns who the client is, for the log.
+pub fn origin(stream: &Stream) -> String {
+    let Either::Left(stream) = stream else { return "a local client".into() };
+    let Ok(mut address) = stream.peer_addr() else { return "a client".into() };
+    address.set_ip(address.ip().to_canonical());
+    format!("the client {address}")
+}
 
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        slices: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, slices)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -8,7 +8,7 @@ use net::tls::{self, FIRST_BYTE, TlsStream, client_certificate};
 use tokio_util::either::Either;
 use tracing::{debug, warn};
 
-use super::connections::ClientConnection;
+use super::connections::{self, origin, peek};
 use crate::tls::{Certificate, Credentials};
 use crate::urls::{Listener, Purpose};
 
@@ -22,7 +22,7 @@ const LOGGED_REFUSALS: u32 = 8;
 const LOG_PERIOD: Duration = Duration::from_secs(10);
 
 /// A connection with or without TLS.
-pub type Stream = Either<ClientConnection, TlsStream<ClientConnection>>;
+pub type Stream = Either<connections::Stream, TlsStream<connections::Stream>>;
 
 /// Accepts the connections of one listener.
 #[derive(Debug)]
@@ -49,10 +49,10 @@ impl Acceptor {
     }
 
     /// Returns the connection and the user that its certificate names, unless it is refused.
-    pub async fn accept(&self, mut stream: ClientConnection) -> Option<(Stream, Option<String>)> {
-        let client = stream.origin();
+    pub async fn accept(&self, stream: connections::Stream) -> Option<(Stream, Option<String>)> {
+        let client = origin(&stream);
         // A probe may only test whether the port is open.
-        let speaks_tls = stream.peek().await.ok()? == FIRST_BYTE;
+        let speaks_tls = peek(&stream).await? == FIRST_BYTE;
         let reason = match &self.credentials {
             Some(credentials) if speaks_tls => {
                 match self.tls(credentials.clone()).accept(stream).await {
@@ -114,7 +114,7 @@ impl Refusals {
 }
 
 /// Returns the common name of the client's certificate. Without one, the name is empty, as in etcd.
-fn common_name(stream: &TlsStream<ClientConnection>) -> Option<String> {
+fn common_name(stream: &TlsStream<connections::Stream>) -> Option<String> {
     let certificate = client_certificate(stream)?;
     Some(Certificate::parse(certificate).ok()?.common_name().unwrap_or_default().into())
 }
