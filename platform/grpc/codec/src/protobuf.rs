@@ -4,7 +4,8 @@
 //!
 //! - Tracing stores a span's bytes as they came, with unknown fields, and searches them in place.
 //! - Bigtable reads straight into its rows. It refuses unknown fields, which `prost` skips, and
-//!   limits a repeated field before it allocates for it.
+//!   limits a repeated field before it allocates for it. Administration refuses them too, so even
+//!   its rare messages gain nothing from `prost`.
 //! - Every program exports spans, and would wait for the macros of `prost` to compile.
 
 use alloc::vec::Vec;

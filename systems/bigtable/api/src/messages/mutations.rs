@@ -6,6 +6,15 @@ use bytes::Bytes;
 use super::filters::{read_times, write_times};
 use crate::wire::{Field, Reader, Writer};
 
+// The fields of `Mutation`. It has one of the first six, which is its kind.
+const SET_CELL: u32 = 1;
+const DELETE_FROM_COLUMN: u32 = 2;
+const DELETE_FROM_FAMILY: u32 = 3;
+const DELETE_FROM_ROW: u32 = 4;
+const ADD_TO_CELL: u32 = 5;
+const MERGE_TO_CELL: u32 = 6;
+const TIMESTAMP_ORIGIN: u32 = 7;
+
 /// Reads the mutations of one request.
 #[derive(Default)]
 pub struct MutationReader {
@@ -29,8 +38,8 @@ impl MutationReader {
         let (mut message, mut mutation, mut origin) = (field.message()?, None, 0);
         while let Some(field) = message.next()? {
             match field.number {
-                1..=6 => mutation = Some(self.read_kind(field)?),
-                7 => origin = field.int()?,
+                SET_CELL..=MERGE_TO_CELL => mutation = Some(self.read_kind(field)?),
+                TIMESTAMP_ORIGIN => origin = field.int()?,
                 _ => return Err(field.unsupported("Mutation")),
             }
         }
@@ -62,11 +71,17 @@ impl MutationReader {
     }
 
     fn read_kind(&mut self, kind: Field) -> Result<Mutation, Error> {
-        let count = [4, 3, 1, 0, 4, 4][kind.number as usize - 1];
+        // Each kind has the first few of the same four fields.
+        let count = match kind.number {
+            DELETE_FROM_ROW => 0,
+            DELETE_FROM_FAMILY => 1,
+            DELETE_FROM_COLUMN => 3,
+            _ => 4,
+        };
         let [family, qualifier, time, value] = fields(kind, count, "a mutation")?;
         let family = self.family(family)?;
         Ok(match kind.number {
-            1 => {
+            SET_CELL => {
                 let timestamp = match time.map_or(Ok(0), Field::int)? {
                     -1 => WriteTime::Server,
                     time => WriteTime::At(time),
@@ -74,13 +89,13 @@ impl MutationReader {
                 let (qualifier, value) = (bytes(qualifier)?, bytes(value)?);
                 Mutation::SetCell { family, qualifier, timestamp, value }
             }
-            2 => {
+            DELETE_FROM_COLUMN => {
                 let time = time.map_or(Ok(TimeRange::default()), |it| read_times(it.message()?))?;
                 Mutation::DeleteFromColumn { family, qualifier: bytes(qualifier)?, time }
             }
-            3 => Mutation::DeleteFromFamily { family },
-            4 => Mutation::DeleteFromRow,
-            _ => read_aggregation(family, [qualifier, time, value], kind.number == 6)?,
+            DELETE_FROM_FAMILY => Mutation::DeleteFromFamily { family },
+            DELETE_FROM_ROW => Mutation::DeleteFromRow,
+            _ => read_aggregation(family, [qualifier, time, value], kind.number == MERGE_TO_CELL)?,
         })
     }
 
@@ -181,33 +196,43 @@ fn write_mutation(out: &mut Writer, mutation: &Mutation) {
                 WriteTime::At(-1) | WriteTime::Truncated(-1) => -2,
                 WriteTime::At(time) | WriteTime::Truncated(time) => time,
             };
-            out.message(1, |out| {
+            out.message(SET_CELL, |out| {
                 write_column(out, family, qualifier);
                 out.int(3, time);
                 out.bytes(4, value);
             });
             if matches!(timestamp, WriteTime::Truncated(_)) {
-                out.int(7, 2);
+                out.int(TIMESTAMP_ORIGIN, 2);
             }
         }
-        Mutation::DeleteFromColumn { family, qualifier, time } => out.message(2, |out| {
-            write_column(out, family, qualifier);
-            out.message(3, |out| write_times(out, time));
-        }),
-        Mutation::DeleteFromFamily { family } => out.message(3, |out| out.text(1, family)),
-        Mutation::DeleteFromRow => out.bytes(4, &[]),
-        Mutation::AddToCell { family, qualifier, timestamp, input } => out.message(5, |out| {
-            aggregate(out, family, qualifier, *timestamp);
-            out.message(4, |out| out.int(6, *input));
-        }),
-        Mutation::MergeToCell { family, qualifier, timestamp, state } => out.message(6, |out| {
-            aggregate(out, family, qualifier, *timestamp);
-            out.message(4, |out| state.iter().for_each(|it| out.bytes(2, &it.to_be_bytes())));
-        }),
-        Mutation::MergeSketch { family, qualifier, timestamp, state } => out.message(6, |out| {
-            aggregate(out, family, qualifier, *timestamp);
-            out.message(4, |out| out.bytes(2, state));
-        }),
+        Mutation::DeleteFromColumn { family, qualifier, time } => {
+            out.message(DELETE_FROM_COLUMN, |out| {
+                write_column(out, family, qualifier);
+                out.message(3, |out| write_times(out, time));
+            })
+        }
+        Mutation::DeleteFromFamily { family } => {
+            out.message(DELETE_FROM_FAMILY, |out| out.text(1, family))
+        }
+        Mutation::DeleteFromRow => out.bytes(DELETE_FROM_ROW, &[]),
+        Mutation::AddToCell { family, qualifier, timestamp, input } => {
+            out.message(ADD_TO_CELL, |out| {
+                aggregate(out, family, qualifier, *timestamp);
+                out.message(4, |out| out.int(6, *input));
+            })
+        }
+        Mutation::MergeToCell { family, qualifier, timestamp, state } => {
+            out.message(MERGE_TO_CELL, |out| {
+                aggregate(out, family, qualifier, *timestamp);
+                out.message(4, |out| state.iter().for_each(|it| out.bytes(2, &it.to_be_bytes())));
+            })
+        }
+        Mutation::MergeSketch { family, qualifier, timestamp, state } => {
+            out.message(MERGE_TO_CELL, |out| {
+                aggregate(out, family, qualifier, *timestamp);
+                out.message(4, |out| out.bytes(2, state));
+            })
+        }
     }
 }
 
