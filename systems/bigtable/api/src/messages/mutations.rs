@@ -188,7 +188,15 @@ fn write_mutation(out: &mut Writer, mutation: &Mutation) {
         out.message(2, |out| out.bytes(8, qualifier));
         out.message(3, |out| out.int(9, timestamp));
     };
-    match mutation {
+    let kind = match mutation {
+        Mutation::SetCell { .. } => SET_CELL,
+        Mutation::DeleteFromColumn { .. } => DELETE_FROM_COLUMN,
+        Mutation::DeleteFromFamily { .. } => DELETE_FROM_FAMILY,
+        Mutation::DeleteFromRow => DELETE_FROM_ROW,
+        Mutation::AddToCell { .. } => ADD_TO_CELL,
+        Mutation::MergeToCell { .. } | Mutation::MergeSketch { .. } => MERGE_TO_CELL,
+    };
+    out.message(kind, |out| match mutation {
         Mutation::SetCell { family, qualifier, timestamp, value } => {
             let time = match *timestamp {
                 WriteTime::Server => -1,
@@ -196,43 +204,31 @@ fn write_mutation(out: &mut Writer, mutation: &Mutation) {
                 WriteTime::At(-1) | WriteTime::Truncated(-1) => -2,
                 WriteTime::At(time) | WriteTime::Truncated(time) => time,
             };
-            out.message(SET_CELL, |out| {
-                write_column(out, family, qualifier);
-                out.int(3, time);
-                out.bytes(4, value);
-            });
-            if matches!(timestamp, WriteTime::Truncated(_)) {
-                out.int(TIMESTAMP_ORIGIN, 2);
-            }
+            write_column(out, family, qualifier);
+            out.int(3, time);
+            out.bytes(4, value);
         }
         Mutation::DeleteFromColumn { family, qualifier, time } => {
-            out.message(DELETE_FROM_COLUMN, |out| {
-                write_column(out, family, qualifier);
-                out.message(3, |out| write_times(out, time));
-            })
+            write_column(out, family, qualifier);
+            out.message(3, |out| write_times(out, time));
         }
-        Mutation::DeleteFromFamily { family } => {
-            out.message(DELETE_FROM_FAMILY, |out| out.text(1, family))
-        }
-        Mutation::DeleteFromRow => out.bytes(DELETE_FROM_ROW, &[]),
+        Mutation::DeleteFromFamily { family } => out.text(1, family),
+        Mutation::DeleteFromRow => {}
         Mutation::AddToCell { family, qualifier, timestamp, input } => {
-            out.message(ADD_TO_CELL, |out| {
-                aggregate(out, family, qualifier, *timestamp);
-                out.message(4, |out| out.int(6, *input));
-            })
+            aggregate(out, family, qualifier, *timestamp);
+            out.message(4, |out| out.int(6, *input));
         }
         Mutation::MergeToCell { family, qualifier, timestamp, state } => {
-            out.message(MERGE_TO_CELL, |out| {
-                aggregate(out, family, qualifier, *timestamp);
-                out.message(4, |out| state.iter().for_each(|it| out.bytes(2, &it.to_be_bytes())));
-            })
+            aggregate(out, family, qualifier, *timestamp);
+            out.message(4, |out| state.iter().for_each(|it| out.bytes(2, &it.to_be_bytes())));
         }
         Mutation::MergeSketch { family, qualifier, timestamp, state } => {
-            out.message(MERGE_TO_CELL, |out| {
-                aggregate(out, family, qualifier, *timestamp);
-                out.message(4, |out| out.bytes(2, state));
-            })
+            aggregate(out, family, qualifier, *timestamp);
+            out.message(4, |out| out.bytes(2, state));
         }
+    });
+    if let Mutation::SetCell { timestamp: WriteTime::Truncated(_), .. } = mutation {
+        out.int(TIMESTAMP_ORIGIN, 2);
     }
 }
 
