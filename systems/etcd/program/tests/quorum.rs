@@ -32,8 +32,7 @@ impl Passing {
         if (&*self.method, self.is_request) == which && !self.bytes.is_empty() {
             let mut message = M::decode(&self.bytes[MESSAGE_HEADER..]).unwrap();
             change(&mut message);
-            let length = (message.encoded_len() as u32).to_be_bytes();
-            self.bytes = [&[0][..], &length, &message.encode_to_vec()].concat();
+            self.bytes = grpc::prefix::prepend(&message.encode_to_vec());
         }
     }
 }

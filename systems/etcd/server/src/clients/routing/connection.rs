@@ -86,10 +86,8 @@ async fn ping(pings: Option<PingPong>, options: &Options) {
     let mut pings = pings.expect("Nothing else has taken the pings of this connection.");
     loop {
         sleep(interval).await;
-        if !matches!(
-            timeout(options.keepalive_timeout, pings.ping(Ping::opaque())).await,
-            Ok(Ok(_))
-        ) {
+        let answer = timeout(options.keepalive_timeout, pings.ping(Ping::opaque())).await;
+        if !matches!(answer, Ok(Ok(_))) {
             return;
         }
     }

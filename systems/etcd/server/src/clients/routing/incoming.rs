@@ -103,11 +103,9 @@ impl<B: Body<Data = Bytes, Error = Status> + Unpin> Incoming<B> {
                 return inflate(self.take(length), has_gzip, limit).map(Some);
             }
             if !poll_fn(|context| self.poll_more(context, service, true)).await? {
-                let is_complete = self.bytes().is_empty();
-                return if is_complete {
-                    Ok(None)
-                } else {
-                    Err(Status::internal("unexpected EOF"))
+                return match self.bytes() {
+                    [] => Ok(None),
+                    _ => Err(Status::internal("unexpected EOF")),
                 };
             }
         }

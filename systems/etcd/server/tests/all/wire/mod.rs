@@ -118,13 +118,10 @@ impl Client {
         let request = Request::post(format!("http://synod{path}"));
         let mut request = request.header("content-type", "application/grpc").body(()).unwrap();
         for (name, value) in headers {
-            match *name {
-                ":method" => *request.method_mut() = value.parse().unwrap(),
-                _ => {
-                    _ = request
-                        .headers_mut()
-                        .insert(HeaderName::from_static(name), value.parse().unwrap())
-                }
+            if *name == ":method" {
+                *request.method_mut() = value.parse().unwrap();
+            } else {
+                request.headers_mut().insert(HeaderName::from_static(name), value.parse().unwrap());
             }
         }
         let mut client = self.0.clone().ready().await.unwrap();
