@@ -49,6 +49,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use lsm::engine::{self, Event};
+use lsm::tree::FileId;
 use model::{NodeId, Out};
 use served::Output;
 
