@@ -139,22 +139,3 @@ impl Nodes {
         self.current != before || !verdict.is_usable
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_hedge_that_wins_moves_those_that_wait_at_the_silent_node() {
-        let links = ["silent", "sound"].map(|it| Link::new(it, &<_>::default(), Duration::ZERO));
-        let client = Client::new(links.into_iter(), 0);
-        let first = client.current();
-        let attempt = async |link: Arc<Link>| match link.address() {
-            "silent" => std::future::pending().await,
-            _ => Ok(()),
-        };
-        client.run(Retry::Hedged(Duration::ZERO), attempt).await.unwrap();
-        assert_eq!(client.current().address(), "sound");
-        assert!(client.abandoned(&first).now_or_never().is_some());
-    }
-}

@@ -9,8 +9,6 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use grpc::Error;
-use grpc::client::{Responses, head, send};
 use h2::client::SendRequest;
 use model::Random;
 use rustix::net::sockopt::set_socket_linger;
@@ -307,7 +305,7 @@ const METHODS: [&str; 6] = ["Range", "Put", "DeleteRange", "Txn", "Compact", "No
 
 /// Sends malformed bodies to every method over one connection, then a valid request.
 async fn send_malformed(address: &str) {
-    let client = open(address).await;
+    let mut client = open(address).await;
     let mut random = Random::new(7);
     let framed = |length: u32, message: &[u8]| {
         let mut body = vec![0];
@@ -336,13 +334,13 @@ async fn send_malformed(address: &str) {
         }));
         for body in bodies {
             let shown = format!("{method} {body:?}");
-            let response = tokio::time::timeout(DEADLINE, call(&client, method, body)).await;
+            let response = tokio::time::timeout(DEADLINE, call(&mut client, method, body)).await;
             let response = response.unwrap_or_else(|_| panic!("{shown} gets no response"));
-            assert!(!matches!(response, Err(Error::Transport(_))), "{shown}: {response:?}");
+            response.unwrap_or_else(|error| panic!("{shown} closes the connection: {error}"));
         }
     }
-    let status = call(&client, "Range", framed(3, b"\x0a\x01k")).await;
-    status.expect("The connection is still open.");
+    let status = call(&mut client, "Range", framed(3, b"\x0a\x01k")).await;
+    assert_eq!(status.expect("The connection is still open.").as_deref(), Some("0"));
 }
 
 /// Returns nested transactions, each in the success branch of the next outer one.
@@ -385,11 +383,29 @@ async fn open(address: &str) -> SendRequest<Bytes> {
 }
 
 fn request(method: &str) -> http::Request<()> {
-    head(format!("http://synod/etcdserverpb.KV/{method}").parse().expect("The URL is valid."))
+    http::Request::post(format!("http://synod/etcdserverpb.KV/{method}"))
+        .header("content-type", "application/grpc")
+        .header("te", "trailers")
+        .body(())
+        .expect("The request is valid.")
 }
 
-/// Performs one request with these bytes, and returns its status.
-async fn call(client: &SendRequest<Bytes>, method: &str, body: Vec<u8>) -> Result<(), Error> {
-    let (response, _requests) = send(client.clone(), request(method), body.into(), true).await?;
-    Responses::begin(response).await?.finish().await
+/// Performs one request. Returns the gRPC status, if the response has one.
+async fn call(
+    client: &mut SendRequest<Bytes>,
+    method: &str,
+    body: Vec<u8>,
+) -> Result<Option<String>, h2::Error> {
+    *client = client.clone().ready().await?;
+    let (response, mut sending) = client.send_request(request(method), false)?;
+    // The response may arrive before the whole request was sent.
+    let _ = sending.send_data(body.into(), true);
+    let (head, mut body) = response.await?.into_parts();
+    while let Some(chunk) = body.data().await {
+        let length = chunk?.len();
+        body.flow_control().release_capacity(length)?;
+    }
+    let trailers = body.trailers().await?.unwrap_or_default();
+    let status = head.headers.get("grpc-status").or(trailers.get("grpc-status"));
+    Ok(status.and_then(|status| status.to_str().ok()).map(str::to_string))
 }

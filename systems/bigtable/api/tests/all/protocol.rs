@@ -10,10 +10,7 @@ use bigtable_rows::{
 };
 use bytes::Bytes;
 use flate2::write::GzEncoder;
-use grpc::client::{self, Responses};
-use grpc::prefix;
 use h2::client::{ResponseFuture, SendRequest};
-use http::HeaderName;
 use model::Random;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -60,12 +57,14 @@ impl Raw {
             }
             _ => "bigtable.v2.Bigtable",
         };
-        let mut head = client::head(format!("http://h/google.{service}/{method}").parse().unwrap());
-        head.headers_mut()
-            .insert(header[0].parse::<HeaderName>().unwrap(), header[1].parse().unwrap());
-        let mut bytes = prefix::prepend(message);
-        bytes[0] = u8::from(header[1] == "gzip");
-        client::send(self.0.clone(), head, bytes.into(), true).await.unwrap().0
+        let request = http::Request::post(format!("http://h/google.{service}/{method}"));
+        let request = request.header("content-type", "application/grpc");
+        let request = request.header(header[0], header[1]).body(()).unwrap();
+        let mut sender = self.0.clone().ready().await.unwrap();
+        let (response, mut body) = sender.send_request(request, false).unwrap();
+        let (flag, length) = ([u8::from(header[1] == "gzip")], message.len() as u32);
+        _ = body.send_data([&flag[..], &length.to_be_bytes(), message].concat().into(), true);
+        response
     }
 
     pub async fn call(&self, method: &str, message: &[u8]) -> Result<Vec<u8>, Code> {
@@ -77,11 +76,17 @@ const NO_HEADER: [&str; 2] = ["te", "trailers"];
 
 /// Returns the messages of a response with their prefixes.
 async fn finish(response: ResponseFuture) -> Result<Vec<u8>, Code> {
-    let (mut responses, mut all) = (Responses::begin(response).await.unwrap(), Vec::new());
-    while let Some(message) = responses.messages.next(usize::MAX).await.unwrap() {
-        all.extend(prefix::prepend(&message.bytes));
+    let ((head, mut body), mut all) = (response.await.unwrap().into_parts(), Vec::new());
+    while let Some(frame) = body.data().await {
+        let frame = frame.unwrap();
+        body.flow_control().release_capacity(frame.len()).unwrap();
+        all.extend_from_slice(&frame);
     }
-    responses.finish().await.map(|()| all).map_err(|error| error.code())
+    let status = &body.trailers().await.unwrap().unwrap_or(head.headers)["grpc-status"];
+    match status.to_str().unwrap().parse().unwrap() {
+        0 => Ok(all),
+        number => Err(Code::from_number(number)),
+    }
 }
 
 /// Returns methods with messages, and the codes with which they are refused.

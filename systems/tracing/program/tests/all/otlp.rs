@@ -6,7 +6,8 @@ use bytes::Bytes;
 use dapper::draft::export;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use grpc::client::{Responses, head, open, send, settings};
+use http_body_util::{BodyExt, Full};
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use serde_json::json;
 
 use crate::server::{JSON, PROTOBUF, Server, request, span};
@@ -149,23 +150,26 @@ async fn grpc_takes_plain_and_compressed_messages_on_one_connection() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");
     let stream = tokio::net::TcpStream::connect(("127.0.0.1", server.port)).await.unwrap();
-    let (sender, connection) = open(Box::new(stream), &settings(), None).await.unwrap();
+    let handshake =
+        hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream));
+    let (mut sender, connection) = handshake.await.unwrap();
     tokio::spawn(connection);
     let frame =
         |flag, bytes: &[u8]| [&[flag], &(bytes.len() as u32).to_be_bytes()[..], bytes].concat();
     let [first, second] = [1, 2].map(|id| export(&[span(1, id, 0, "a")]));
     for (service, body, status) in [
-        ("trace.v1.Trace", frame(0, &first), Ok(Some(Bytes::new()))),
-        ("trace.v1.Trace", frame(1, &gzip(&second)), Ok(Some(Bytes::new()))),
-        ("trace.v1.Trace", frame(0, &first).repeat(2), Err(3)),
-        ("logs.v1.Logs", frame(0, &first), Err(12)),
+        ("trace.v1.Trace", frame(0, &first), "0"),
+        ("trace.v1.Trace", frame(1, &gzip(&second)), "0"),
+        ("trace.v1.Trace", frame(0, &first).repeat(2), "3"),
+        ("logs.v1.Logs", frame(0, &first), "12"),
     ] {
         let url = format!("http://localhost/opentelemetry.proto.collector.{service}Service/Export");
-        let mut head = head(url.parse().unwrap());
-        head.headers_mut().insert("grpc-encoding", "gzip".parse().unwrap());
-        let (response, _) = send(sender.clone(), head, body.into(), true).await.unwrap();
-        let outcome = Responses::begin(response).await.unwrap().into_message(64).await;
-        assert_eq!(outcome.map_err(|error| error.code() as u8), status);
+        let head = hyper::Request::post(url).header("content-type", "application/grpc");
+        let call = head.header("grpc-encoding", "gzip").body(Full::new(Bytes::from(body))).unwrap();
+        let (head, body) = sender.send_request(call).await.unwrap().into_parts();
+        let body = body.collect().await.unwrap();
+        assert_eq!(body.trailers().unwrap_or(&head.headers)["grpc-status"], status);
+        assert_eq!(body.to_bytes(), if status == "0" { frame(0, &[]) } else { Vec::new() });
     }
     assert_eq!(server.get("/api/search").json()["traces"][0]["spans"], 2);
 }
