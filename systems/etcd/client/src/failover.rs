@@ -1,46 +1,26 @@
 //! Fails over between the nodes of a cluster.
 //!
-//! One node is *current*: it gets each request first, and a failure there makes the next node
-//! current. A caller that needs a connection for long, as for a watch, takes the current link, and
-//! *abandons* it when it fails.
+//! One node is *current*: it gets each request first. A caller that needs a connection for long, as
+//! for a watch, takes the current link, and *abandons* it when it fails. That moves all callers to
+//! the next node. A caller that cannot wait for a timeout *hedges*: it also asks the next node.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::failure::Failure;
-use crate::link::Link;
+use crate::link::{Link, Request};
 
 /// A client of a cluster. It keeps at most one connection to each node.
 pub struct Client(watch::Sender<Nodes>);
-
-/// When a request goes to the next node. Unless that is never, it must be safe to repeat.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub enum Retry {
-    /// Only the current node gets it.
-    Never,
-    /// After a failure. The first node is also the last, because its connection may have been old.
-    AfterFailure,
-    /// After a failure, and after a silence of this length. The earlier attempts go on.
-    Hedged(Duration),
-}
 
 struct Nodes {
     links: Vec<Arc<Link>>,
     /// The index of the current node.
     current: usize,
-}
-
-/// What an attempt has shown of a node and its link.
-#[derive(Clone, Copy, Default)]
-struct Verdict {
-    has_answered: bool,
-    is_usable: bool,
 }
 
 impl Client {
@@ -64,58 +44,96 @@ impl Client {
 
     /// Gives a link up and moves on to the next node, unless another caller has done so.
     pub fn abandon(&self, link: &Arc<Link>) {
-        self.0.send_if_modified(|nodes| nodes.note(link, Verdict::default()));
+        self.0.send_if_modified(|nodes| {
+            let Some(index) = nodes.renew(link) else { return false };
+            nodes.leave(index);
+            true
+        });
     }
 
-    /// Waits until a link is no longer current.
+    /// Waits until a link is given up.
     pub async fn abandoned(&self, link: &Arc<Link>) {
-        _ = self.0.subscribe().wait_for(|nodes| nodes.index_of(link) != Some(nodes.current)).await;
+        _ = self.0.subscribe().wait_for(|nodes| nodes.index_of(link).is_none()).await;
     }
 
-    /// Makes attempts from the current node on. The first node that answers becomes current.
-    ///
-    /// # Errors
-    /// A refusal is one that every node would give. Any other failure has each attempt's reason.
-    pub async fn run<T, F: Future<Output = Result<T, Failure>>>(
+    /// Makes an attempt at the current node, and abandons it after a failure. Returns the first
+    /// success, or the last failure. The first node gets a second attempt on a new connection.
+    pub async fn try_each<T, F: Future<Output = Result<T, Failure>>>(
         &self,
-        retry: Retry,
         attempt: impl Fn(Arc<Link>) -> F,
     ) -> Result<T, Failure> {
+        let mut retries = self.0.borrow().links.len();
+        loop {
+            let link = self.current();
+            let result = attempt(link.clone()).await;
+            if result.is_err() {
+                self.abandon(&link);
+            }
+            if result.is_ok() || retries == 0 {
+                return result;
+            }
+            retries -= 1;
+        }
+    }
+
+    /// Sends a request to the current node, which has `time` for it. With a `delay`, the request
+    /// also goes to the next node after each failure, and after each silence of that length. It
+    /// must then be safe to repeat. The first node that answers becomes current.
+    ///
+    /// # Errors
+    /// A refusal is one that every node would give. Any other failure names each node that was tried.
+    pub async fn hedge<R: Request>(
+        &self,
+        request: &R,
+        time: Duration,
+        delay: Option<Duration>,
+    ) -> Result<R::Response, Failure> {
         let first = self.0.borrow().current;
         let count = self.0.borrow().links.len();
-        let (turns, delay) = match retry {
-            Retry::Never => (1, None),
-            Retry::AfterFailure => (count + 1, None),
-            Retry::Hedged(delay) => (count, Some(delay)),
-        };
-        let mut untried = (first..first + turns).map(|index| index % count);
+        let end = first + if delay.is_some() { count } else { 1 };
+        let mut untried = (first..end).map(|index| index % count);
         let (mut attempts, mut reasons) = (FuturesUnordered::new(), Vec::new());
         loop {
             if let Some(index) = untried.next() {
-                let link = self.0.borrow().links[index].clone();
-                attempts.push(attempt(link.clone()).map(|result| (link, result)));
+                attempts.push(async move { (index, self.call(index, request, time).await) });
             }
             let ended = tokio::select! {
                 ended = attempts.next() => ended,
-                () = sleep(delay.unwrap_or_default()), if delay.is_some() && untried.len() > 0 => {
-                    continue;
+                () = sleep(delay.unwrap_or_default()), if untried.len() > 0 => continue,
+            };
+            match ended {
+                None => break,
+                Some((_, Err(Failure::Broken(why)))) => reasons.push(why),
+                Some((index, answer)) => {
+                    self.0
+                        .send_if_modified(|it| std::mem::replace(&mut it.current, index) != index);
+                    return answer;
                 }
-            };
-            let Some((link, result)) = ended else {
-                return Err(Failure::Broken(reasons.join("; ")));
-            };
-            let failure = result.as_ref().err();
-            let verdict = Verdict {
-                has_answered: failure.is_none_or(Failure::is_final),
-                is_usable: link.has_connected() && !failure.is_some_and(Failure::ends_connection),
-            };
-            self.0.send_if_modified(|nodes| nodes.note(&link, verdict));
-            reasons.push(match result {
-                Err(Failure::Broken(why)) => why,
-                Err(refusal) if !verdict.has_answered => format!("{}: {refusal}", link.address()),
-                answer => return answer,
-            });
+            }
         }
+        self.0.send_modify(|nodes| nodes.leave(first));
+        Err(Failure::Broken(reasons.join("; ")))
+    }
+
+    /// Calls one node. A refusal that another node may not give counts as a broken connection.
+    async fn call<R: Request>(
+        &self,
+        index: usize,
+        request: &R,
+        time: Duration,
+    ) -> Result<R::Response, Failure> {
+        let link = self.0.borrow().links[index].clone();
+        let failure = match link.call(request, time).await {
+            Ok(response) => return Ok(response),
+            Err(failure) => failure,
+        };
+        if failure.ends_connection() || !link.has_connected() {
+            self.0.send_if_modified(|nodes| nodes.renew(&link).is_some());
+        }
+        if matches!(failure, Failure::Refused(_)) && !failure.is_final() {
+            return Err(Failure::Broken(format!("{}: {failure}", link.address())));
+        }
+        Err(failure)
     }
 }
 
@@ -124,18 +142,17 @@ impl Nodes {
         self.links.iter().position(|own| Arc::ptr_eq(own, link))
     }
 
-    /// Acts on a verdict, unless its link has been replaced. Returns whether anything has changed.
-    fn note(&mut self, link: &Arc<Link>, verdict: Verdict) -> bool {
-        let Some(index) = self.index_of(link) else { return false };
-        if !verdict.is_usable {
-            self.links[index] = Arc::new(link.renewed());
-        }
-        let before = self.current;
-        if verdict.has_answered {
-            self.current = index;
-        } else if self.current == index {
+    /// Replaces a link, unless that has happened. Returns the index of its node.
+    fn renew(&mut self, link: &Arc<Link>) -> Option<usize> {
+        let index = self.index_of(link)?;
+        self.links[index] = Arc::new(link.renewed());
+        Some(index)
+    }
+
+    /// Moves on to the node after this one, if this one is current.
+    fn leave(&mut self, index: usize) {
+        if self.current == index {
             self.current = (index + 1) % self.links.len();
         }
-        self.current != before || !verdict.is_usable
     }
 }

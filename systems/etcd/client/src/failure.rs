@@ -2,9 +2,13 @@
 
 use std::fmt;
 
-/// Parts of the errors that refuse a login, or a client without one.
-const LOGIN_REFUSALS: [&str; 3] =
-    ["user name is empty", "authentication failed", "authentication is not enabled"];
+/// Parts of the errors that refuse a user, rather than a token that a new login replaces.
+const DENIALS: [&str; 4] = [
+    "permission denied",
+    "user name is empty",
+    "authentication failed",
+    "authentication is not enabled",
+];
 
 /// Why a request failed.
 #[derive(Clone, Debug)]
@@ -21,14 +25,9 @@ impl Failure {
         self.is_refusal_with(&["requested lease not found"])
     }
 
-    /// Returns whether the user may not make the request.
-    pub fn is_denial(&self) -> bool {
-        self.is_refusal_with(&["permission denied"])
-    }
-
     /// Returns whether every node would refuse the request alike.
     pub(crate) fn is_final(&self) -> bool {
-        self.is_lease_missing() || self.is_denial() || self.is_refusal_with(&LOGIN_REFUSALS)
+        self.is_lease_missing() || self.is_refusal_with(&DENIALS)
     }
 
     /// Returns whether further requests need a new connection, with a new login.

@@ -13,6 +13,6 @@ mod link;
 pub use access::Access;
 pub use api::etcd::{etcdserverpb as pb, health, mvccpb};
 pub use connection::{Connection, Stream};
-pub use failover::{Client, Retry};
+pub use failover::Client;
 pub use failure::Failure;
 pub use link::{Link, Request};

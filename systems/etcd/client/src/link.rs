@@ -5,7 +5,7 @@ use std::time::Duration;
 use api::etcd::etcdserverpb as pb;
 use prost::Message;
 use tokio::sync::OnceCell;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::timeout;
 
 use crate::access::Access;
 use crate::connection::{Connection, Stream};
@@ -91,12 +91,9 @@ impl Link {
 
     async fn connect(&self) -> Result<&Connection, Failure> {
         // The wait for another caller's attempt counts, because that caller may give up.
-        let deadline = Instant::now() + self.login_timeout;
-        let open = || async move {
-            let opened = timeout_at(deadline, Connection::open(&self.address, &self.access)).await;
-            opened.map_err(|_| self.silence(self.login_timeout))?
-        };
-        self.connection.get_or_init(open).await.as_ref().map_err(Failure::clone)
+        let opened = self.connection.get_or_init(|| Connection::open(&self.address, &self.access));
+        let opened = timeout(self.login_timeout, opened).await;
+        opened.map_err(|_| self.silence(self.login_timeout))?.as_ref().map_err(Failure::clone)
     }
 
     fn silence(&self, time: Duration) -> Failure {

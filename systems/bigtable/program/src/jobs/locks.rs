@@ -1,10 +1,9 @@
 //! A client of the lock service, which moves on to another node well within a lease.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bigtable::database::{Error, ErrorKind, LockRequest, Response};
-use store_client::{Access, Client, Failure, Link, Request, Retry, pb};
+use store_client::{Access, Client, Failure, Link, Request, pb};
 
 use super::keys;
 
@@ -65,10 +64,8 @@ impl LockClient {
         request: R,
         is_repeatable: bool,
     ) -> Result<R::Response, Error> {
-        let retry = if is_repeatable { Retry::Hedged(HEDGE_DELAY) } else { Retry::Never };
-        let request = &request;
-        let attempt = |link: Arc<Link>| async move { link.call(request, REQUEST_TIMEOUT).await };
-        self.0.run(retry, attempt).await.map_err(|failure| {
+        let delay = is_repeatable.then_some(HEDGE_DELAY);
+        self.0.hedge(&request, REQUEST_TIMEOUT, delay).await.map_err(|failure| {
             let kind = match failure {
                 Failure::Refused(_) if failure.is_lease_missing() => ErrorKind::NotFound,
                 Failure::Refused(_) => ErrorKind::Refused,

@@ -14,7 +14,7 @@ use mesh::Input;
 use mesh::shared::{Answer, COPIED, Call, Chore, Operation, Reply, Request, Row, Scope, Select};
 use mesh::shared::{Span, Step, Update, Value};
 use node::request_queue::lock;
-use store_client::{Failure, Link};
+use store_client::Link;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info, warn};
@@ -23,7 +23,7 @@ use super::Running;
 use super::follower::Progress;
 use super::store::{BACKOFF, Store};
 pub use format::{FORMAT, decode_shared};
-use pool::Pool;
+use pool::{Pool, is_denial};
 
 /// The chores that run at a time.
 const MAX_CHORES: usize = 32;
@@ -86,12 +86,12 @@ impl Shared {
             // A read need not wait for a node that another call has found to be silent.
             let answer = tokio::select! {
                 biased;
-                answer = self.pool.call(&link, call, is_long) => answer.map_err(String::from),
+                answer = self.pool.call(&link, call, is_long) => answer,
                 () = self.pool.client.abandoned(&link), if is_read && is_long => {
-                    Err("its node has failed".into())
+                    Answer::Failed("its node has failed".into())
                 }
             };
-            step = operation.advance(answer.unwrap_or_else(Answer::Failed));
+            step = operation.advance(answer);
         }
     }
 
@@ -166,7 +166,7 @@ pub async fn follow(running: Arc<Running>) {
         let link = shared.pool.client.current();
         let Err(why) = follow_node(&running, &link).await;
         shared.pool.client.abandon(&link);
-        if !why.is_denial() {
+        if !is_denial(&why) {
             sleep(backoff.pause()).await;
             continue;
         }
@@ -207,15 +207,16 @@ pub async fn watch_size(running: Arc<Running>) {
 async fn follow_node(
     running: &Arc<Running>,
     link: &Arc<Link>,
-) -> Result<std::convert::Infallible, Failure> {
+) -> Result<std::convert::Infallible, String> {
     let Shared { pool, is_loaded, progress, .. } = &running.shared;
     let copied = Span::prefix(COPIED);
-    let read = async |select: Select, is_long| {
-        let call = Call::Read { selects: vec![select], is_stale: false };
-        let Answer::Rows(revision, rows) = pool.call(link, call, is_long).await? else {
-            unreachable!("A read returns rows.");
-        };
-        Ok::<_, Failure>((revision, rows))
+    let read = async |select: Select, is_long| match pool
+        .call(link, Call::Read { selects: vec![select], is_stale: false }, is_long)
+        .await
+    {
+        Answer::Rows(revision, rows) => Ok((revision, rows)),
+        Answer::Failed(why) => Err(why),
+        _ => Err("the store has sent an answer of the wrong kind".into()),
     };
     // A probe comes first where the time limit is long, so that a dead node costs little.
     let probe = Select::all(Scope::One.span(""));
@@ -238,7 +239,7 @@ async fn follow_node(
             None => _ = read(probe.clone(), false).await?,
         }
         if !Arc::ptr_eq(link, &pool.client.current()) {
-            return Err(Failure::Broken("another call has failed".into()));
+            return Err("another call has failed".into());
         }
     }
 }

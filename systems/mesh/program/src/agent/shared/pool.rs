@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use mesh::shared::{Answer, Call, Span};
 use node::request_queue::lock;
-use store_client::Retry::AfterFailure;
 use store_client::{Client, Failure, Link, pb};
 use tokio::time::{Instant, sleep_until};
 
@@ -19,8 +18,6 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The ID that a node of the store gives if it knows no leader.
 const NO_LEADER: u64 = 0;
-
-type Outcome<T> = Result<T, Failure>;
 
 /// The nodes of the store, and the one in use.
 pub struct Pool {
@@ -46,13 +43,16 @@ impl Pool {
     }
 
     /// Makes a call, and abandons the link if that fails. A call that `is_long` may read many rows.
-    pub async fn call(&self, link: &Arc<Link>, call: Call, is_long: bool) -> Outcome<Answer> {
+    pub async fn call(&self, link: &Arc<Link>, call: Call, is_long: bool) -> Answer {
         let needs_quorum = !matches!(call, Call::Read { is_stale: true, .. } | Call::Revoke(_));
         let result = self.try_call(link, call, is_long).await;
-        if needs_quorum && result.as_ref().err().is_none_or(Failure::is_denial) {
+        if needs_quorum && result.as_ref().err().is_none_or(|why| is_denial(why)) {
             self.note_contact();
         }
-        result.inspect_err(|_| self.client.abandon(link))
+        result.unwrap_or_else(|why| {
+            self.client.abandon(link);
+            Answer::Failed(why)
+        })
     }
 
     /// Notes that a quorum of the store has answered.
@@ -71,19 +71,18 @@ impl Pool {
         }
     }
 
-    pub async fn watch(&self, link: &Link, span: &Span, start: u64) -> Outcome<Follower> {
+    pub async fn watch(&self, link: &Link, span: &Span, start: u64) -> Result<Follower, Failure> {
         Follower::open(link, self.layout.range(span), start).await
     }
 
     /// Returns the members of the store, and the ID of its leader, which may be 0.
     pub async fn members(&self) -> Result<(Vec<pb::Member>, u64), String> {
-        Ok(self.client.run(AfterFailure, |link| async move { try_members(&link).await }).await?)
+        Ok(self.client.try_each(|link| async move { try_members(&link).await }).await?)
     }
 
     /// Asks the first node that answers who leads. Probes wait for this, so its time is limited.
     pub async fn find_leader(&self) {
-        let search =
-            self.client.run(AfterFailure, |link| async move { self.try_leader(&link).await });
+        let search = self.client.try_each(|link| async move { self.try_leader(&link).await });
         let found = tokio::time::timeout(2 * TIMEOUT, search).await;
         *lock(&self.leader) = found.ok().and_then(Result::ok).flatten();
     }
@@ -96,8 +95,7 @@ impl Pool {
     /// Returns the revision of a linearizable read of any key, at the first node that answers.
     pub async fn revision_at(&self, key: &str) -> Result<u64, String> {
         let request = &pb::RangeRequest { key: key.to_string().into(), ..Default::default() };
-        let read =
-            self.client.run(AfterFailure, |link| async move { link.call(request, TIMEOUT).await });
+        let read = self.client.try_each(|link| async move { link.call(request, TIMEOUT).await });
         Ok(read.await?.header.map_or(0, |it| it.revision as u64))
     }
 
@@ -109,11 +107,11 @@ impl Pool {
 
     /// Returns the client address of the leader that a node knows. If the store's user may not ask
     /// for it, the node stands in for the leader, once it has reached a quorum.
-    async fn try_leader(&self, link: &Link) -> Outcome<Option<String>> {
+    async fn try_leader(&self, link: &Link) -> Result<Option<String>, Failure> {
         let connected = link.address();
         let (members, leader) = match try_members(link).await {
             Ok((_, NO_LEADER)) => return Ok(None),
-            Err(why) if why.is_denial() => {
+            Err(why) if is_denial(&why.to_string()) => {
                 let request = pb::MemberListRequest { linearizable: true };
                 link.call(&request, TIMEOUT).await?;
                 return Ok(Some(connected.into()));
@@ -127,7 +125,7 @@ impl Pool {
         Ok(Some(best.unwrap_or(connected).into()))
     }
 
-    async fn try_call(&self, link: &Link, call: Call, is_long: bool) -> Outcome<Answer> {
+    async fn try_call(&self, link: &Link, call: Call, is_long: bool) -> Result<Answer, String> {
         let revision = |it: &pb::TxnResponse| it.header.as_ref().map_or(0, |it| it.revision as u64);
         Ok(match call {
             Call::Read { selects, is_stale } => {
@@ -169,17 +167,23 @@ impl Pool {
     }
 }
 
-async fn try_members(link: &Link) -> Outcome<(Vec<pb::Member>, u64)> {
+async fn try_members(link: &Link) -> Result<(Vec<pb::Member>, u64), Failure> {
     let list = link.call(&pb::MemberListRequest::default(), TIMEOUT).await?;
     Ok((list.members, link.call(&pb::StatusRequest {}, TIMEOUT).await?.leader))
 }
 
 /// Sends a commit, and returns its response unless a condition does not hold.
-async fn commit(link: &Link, request: pb::TxnRequest) -> Outcome<Option<pb::TxnResponse>> {
-    match link.call(&request, COMMIT_TIMEOUT).await {
-        Err(Failure::Refused(why)) if is_conflict(&why) => Ok(None),
-        result => result.map(|response| response.succeeded.then_some(response)),
+async fn commit(link: &Link, request: pb::TxnRequest) -> Result<Option<pb::TxnResponse>, String> {
+    match link.call(&request, COMMIT_TIMEOUT).await.map_err(String::from) {
+        Ok(response @ pb::TxnResponse { succeeded: true, .. }) => Ok(Some(response)),
+        Err(why) if !is_conflict(&why) => Err(why),
+        Ok(_) | Err(_) => Ok(None),
     }
+}
+
+/// Returns whether a call has failed because the store's user may not make it.
+pub fn is_denial(why: &str) -> bool {
+    why.contains("permission denied")
 }
 
 #[cfg(test)]
