@@ -115,23 +115,15 @@ fn serve_until(
             run(order, trusting, config, options, events, stop)
         }
         #[cfg(feature = "all-engines")]
-        StoreOrder::Pbft => run(
-            Pbft::new(byzantine(&config, &options)?),
-            distrusting::<_, UniformEtcd>,
-            config,
-            options,
-            events,
-            stop,
-        ),
+        StoreOrder::Pbft => {
+            let order = Pbft::new(byzantine(&config, &options)?);
+            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+        }
         #[cfg(feature = "all-engines")]
-        StoreOrder::HotStuff => run(
-            HotStuff::new(byzantine(&config, &options)?),
-            distrusting::<_, UniformEtcd>,
-            config,
-            options,
-            events,
-            stop,
-        ),
+        StoreOrder::HotStuff => {
+            let order = HotStuff::new(byzantine(&config, &options)?);
+            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+        }
         #[cfg(not(feature = "all-engines"))]
         _ => order.check_is_built(),
     }
