@@ -26,7 +26,9 @@ struct Nodes {
 impl Client {
     /// Returns a client with a link to each node, which begins at the node with the index `first`.
     pub fn new(links: impl Iterator<Item = Link>, first: usize) -> Client {
-        Client(watch::Sender::new(Nodes { links: links.map(Arc::new).collect(), current: first }))
+        let links = Vec::from_iter(links.map(Arc::new));
+        assert!(first < links.len(), "The first node must be one of the nodes.");
+        Client(watch::Sender::new(Nodes { links, current: first }))
     }
 
     /// Returns the link to the current node.
@@ -79,7 +81,7 @@ impl Client {
     /// must then be safe to repeat. The first node that answers becomes current.
     ///
     /// # Errors
-    /// A refusal is one that every node would give. Any other failure names all that were tried.
+    /// A refusal is one that every node would give. Any other failure names each node that was tried.
     pub async fn hedge<R: Request>(
         &self,
         request: &R,

@@ -1,7 +1,18 @@
 //! PostgreSQL's dialect of SQL, on a transactional map of keys to values.
 //!
-//! A statement is parsed, bound, planned and run. The crate does no I/O and has no runtime: a
-//! [`Session`] waits only for its [`Map`] and its [`Client`].
+//! A statement passes through stages. Each uses only those above it in this table.
+//!
+//! | stage | modules | takes | returns |
+//! |---|---|---|---|
+//! | parser | `spanner-syntax`, `spanner-values` | a text | a syntax tree |
+//! | catalog | `catalog` | a name | a definition |
+//! | binder | `bind`, `logical` | a syntax tree, a catalog | a logical plan |
+//! | planner | `plan`, `rewrite` | a logical plan, `statistics` | a physical plan |
+//! | executor | `run`, `system` | a physical plan, a transaction of `store` | rows |
+//! | session | `session`, `account` | the messages of a client | its responses |
+//!
+//! The crate does no I/O and has no runtime: a [`Session`] waits only for its [`Map`] and its
+//! [`Client`].
 //!
 //! Invariants: this crate knows the core only through `spanner-keys`. Apart from the differences
 //! in `docs/systems/spanner/`, a statement means what it means in PostgreSQL, or is refused.
@@ -14,7 +25,6 @@ mod bind;
 mod catalog;
 mod copy;
 mod database;
-mod define;
 mod encoding;
 mod files;
 mod interface;
@@ -22,29 +32,31 @@ mod logical;
 mod login;
 mod notify;
 mod plan;
+mod prepared;
 mod rewrite;
 mod role_migration;
-mod routine;
 mod run;
 mod session;
 mod settings;
 mod statistics;
 mod store;
 mod survivor;
+mod sync;
 mod system;
 mod temporary;
 
 pub use account::Accounts;
-pub use activity::{SLOW, SessionSummary, SlowStatement, TableSummary};
+pub use activity::{SessionSummary, TableSummary};
 pub use copy::fuzz_copy;
-pub use database::{Database, Sizes};
+pub use database::{Database, SLOW, SlowStatement};
 pub use encoding::Encoding;
 pub use files::{MemoryFiles, TemporaryFile, TemporaryFiles};
-pub use interface::{Client, Column, Limits, Map, Message, Status, Task};
+pub use interface::{Client, Column, Limits, Map, Message, Status};
 pub use session::{Canceller, Session};
 pub use spanner_values::{Error, Report, Result, code};
-pub use store::{MemoryMap, RowFilters};
+pub use store::{MemoryMap, RowFilters, Sizes};
 pub use survivor::{Review, review_recent_rows, review_streamed_rows, review_survivor};
+pub use sync::Task;
 
 /// The stack that a thread needs to run sessions. The deepest statement takes a few kilobytes for
 /// each of its levels.

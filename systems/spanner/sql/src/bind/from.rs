@@ -8,17 +8,14 @@ use spanner_values::{Body, Comparison, Error, Expr, Result, Type, fail};
 
 use super::declared::declared_in;
 use super::variables::record_field;
-use super::{Binder, Captured};
+use super::{Binder, Captured, without_position};
 use crate::catalog::{
-    Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, View,
+    Column, Declared, Derivation, Element, Relation, RowType, Sequence, Table, TypeOid, View,
     is_polymorphic, privilege, row_type_oid,
 };
 use crate::logical::{
-    Capture, CommonQuery, Field, FromClause, FromItem, Query, RowLock, Source, Typed,
+    Capture, CommonQuery, Field, FromClause, FromItem, MAX_TABLES, Query, RowLock, Source, Typed,
 };
-
-/// The most tables of one FROM clause. The planner's work grows with their cube.
-const MAX_TABLES: usize = 100;
 
 impl Binder<'_> {
     pub(super) fn tables(&mut self, from: &[ast::From]) -> Result<Vec<FromItem>> {
@@ -111,12 +108,17 @@ impl Binder<'_> {
     ) -> Result<FromItem> {
         let width = fields.len();
         let columns = self.add_fields(alias, numbered(fields), width)?;
+        // A rewrite rule may copy the item, but only a SELECT is planned anew for each copy.
+        let query = match query {
+            Query::Select(_) | Query::Common(_) => query,
+            _ => self.add_common(query, None),
+        };
         Ok(FromItem { captures, ..FromItem::new(Source::Query(query), columns) })
     }
 
     /// Returns the wide rows of the current query.
-    pub(super) fn wide_rows(&mut self, items: Vec<FromItem>, terms: Vec<Expr>) -> Query {
-        Query::Rows(FromClause::new(items, terms, self.level().used.clone()))
+    pub(super) fn wide_rows(&mut self, items: Vec<FromItem>, predicates: Vec<Expr>) -> Query {
+        Query::WideRows(FromClause::new(items, predicates, self.level().used.clone()))
     }
 
     pub(super) fn item(&mut self, item: &ast::From) -> Result<FromItem> {
@@ -202,8 +204,7 @@ impl Binder<'_> {
                 return Err(Error::unsupported("this type in a list of column definitions"));
             } else if let ast::DataType::User(user) = ty {
                 self.has_user_types = true;
-                // The OID of an array follows the even one of its elements.
-                self.note_name(&user.name, oid & !1, false);
+                self.note_name(&user.name, TypeOid(oid).scalar(), false);
             }
             let column = Column::new(name, declared.ty, modifier.max(declared.modifier));
             columns.push(Column { domain: declared.domain, ..column });
@@ -284,7 +285,7 @@ impl Binder<'_> {
                 // Both readers would run the recursion, and share its working table.
                 if common.references > 1
                     && let Query::Common(number) = common.query
-                    && let CommonQuery { query: Query::Recursive { .. }, slot: None } =
+                    && let CommonQuery { query: Query::Recursive { .. }, slot: None, .. } =
                         self.common[number]
                 {
                     return Err(Error::unsupported("a second reference to a correlated recursion"));
@@ -417,10 +418,7 @@ impl Binder<'_> {
         self.role = role;
         self.view = outer;
         (self.levels, self.widths, self.recursive_names) = (levels, widths, names);
-        bound.map_err(|mut it| {
-            it.position = None;
-            it
-        })
+        bound.map_err(without_position)
     }
 
     /// Returns a view's columns as it has stored them. A system table may have changed since: its
@@ -460,15 +458,15 @@ impl Binder<'_> {
         let middle = self.level().fields.len();
         let right = self.deeper(|it| it.item(&pair[1]))?;
         let fields = &self.level().fields;
-        let terms = match condition {
+        let predicates = match condition {
             JoinCondition::On(expr) => {
                 // The condition sees only the two sides.
                 let tables: Vec<_> = self.level().tables.drain(..first_table).collect();
                 let fields: Vec<_> = self.level().fields.drain(..first_field).collect();
-                let terms = self.filter(Some(expr), "JOIN conditions")?;
+                let predicates = self.filter(Some(expr), "JOIN conditions")?;
                 self.level().tables.splice(..0, tables);
                 self.level().fields.splice(..0, fields);
-                terms
+                predicates
             }
             JoinCondition::Using(names) => self.merge(kind, names, first_field, middle)?,
             JoinCondition::Natural(keyword, end) => {
@@ -481,10 +479,10 @@ impl Binder<'_> {
             }
         };
         Ok(match kind {
-            JoinKind::Inner => left.inner_join(right, terms),
-            JoinKind::Left => left.left_join(right, terms),
-            JoinKind::Right => right.left_join(left, terms),
-            JoinKind::Full => left.full_join(right, terms),
+            JoinKind::Inner => left.inner_join(right, predicates),
+            JoinKind::Left => left.left_join(right, predicates),
+            JoinKind::Right => right.left_join(left, predicates),
+            JoinKind::Full => left.full_join(right, predicates),
         })
     }
 
@@ -498,7 +496,7 @@ impl Binder<'_> {
     ) -> Result<Vec<Expr>> {
         let (mut right, mut left) =
             (self.level().fields.split_off(middle), self.level().fields.split_off(start));
-        let (mut terms, depth) = (Vec::new(), self.levels.len() - 1);
+        let (mut predicates, depth) = (Vec::new(), self.levels.len() - 1);
         for name in names {
             let mut take = |fields: &mut Vec<Field>, side| {
                 let mut found = fields.extract_if(.., |it| it.name == *name);
@@ -515,7 +513,7 @@ impl Binder<'_> {
                 }
             };
             let (a, b) = (take(&mut left, "left")?, take(&mut right, "right")?);
-            terms.push(self.compare(Comparison::Equal, a.value.clone(), b.value.clone())?);
+            predicates.push(self.compare(Comparison::Equal, a.value.clone(), b.value.clone())?);
             let (mut both, common) = self.unify(vec![a.value, b.value], "JOIN/USING")?;
             let collation = match kind {
                 JoinKind::Full => a.collation.max(b.collation),
@@ -530,7 +528,7 @@ impl Binder<'_> {
             self.level().fields.push(Field::new(name, Typed { expr, ..common }).derived(collation));
         }
         self.level().fields.extend(left.into_iter().chain(right));
-        Ok(terms)
+        Ok(predicates)
     }
 }
 

@@ -5,11 +5,13 @@
 //! All databases share it. `format.rs` says how a definition is stored, and how to extend it.
 
 mod access;
+mod aliases;
 mod citext;
 mod composite;
 mod declared;
 mod derivation;
 mod format;
+pub mod layout;
 mod namespace;
 mod object;
 mod partition;
@@ -20,13 +22,16 @@ mod routine;
 mod row_types;
 mod signatures;
 mod stored;
+mod type_oid;
 mod version_1;
 
+pub use aliases::procedure;
 pub use citext::CITEXT;
 pub use composite::Composite;
 pub use declared::{Declared, Element, RowType};
 pub use derivation::{Derivation, is_collatable};
 pub use format::{decode, encode, encode_relation};
+pub use layout::SystemTable;
 pub use namespace::*;
 pub use object::*;
 pub use partition::*;
@@ -36,3 +41,4 @@ pub use rights::*;
 pub use routine::*;
 pub use row_types::row_type_oid;
 pub use stored::*;
+pub use type_oid::TypeOid;

@@ -2,14 +2,14 @@
 
 use spanner_values::Expr;
 
-use super::{Method, Plan, Subquery};
+use super::{Method, Plan, Subqueries};
 
 /// The most nodes that one search visits. Plans share their parts, so there can be far more paths.
 const MAX_NODES: usize = 1000;
 
 /// A search for anything that can differ between two runs.
 pub struct Constancy<'a> {
-    subqueries: &'a [Subquery],
+    subqueries: &'a Subqueries,
     /// The slots that are given, or that the plan sets itself.
     slots: Vec<usize>,
     nodes: usize,
@@ -17,7 +17,7 @@ pub struct Constancy<'a> {
 
 impl<'a> Constancy<'a> {
     /// Prepares a search that takes the values of these slots as fixed.
-    pub fn given(slots: &[usize], subqueries: &'a [Subquery]) -> Self {
+    pub fn given(slots: &[usize], subqueries: &'a Subqueries) -> Self {
         Constancy { subqueries, slots: slots.to_vec(), nodes: 0 }
     }
 
@@ -44,9 +44,9 @@ impl<'a> Constancy<'a> {
             }
             Plan::Widen(..) | Plan::Distinct(..) | Plan::Set(..) | Plan::Probe(..) => Vec::new(),
             Plan::Values(rows) => rows.iter().flatten().collect(),
-            Plan::Scan(scan) if scan.lock.is_none() => scan.terms.iter().collect(),
+            Plan::Scan(scan) if scan.lock.is_none() => scan.predicates.iter().collect(),
             Plan::Filter(_, condition) => vec![condition],
-            Plan::Semi(_, join) => vec![&join.term],
+            Plan::Semi(_, join) => vec![&join.predicate],
             Plan::Project(_, all) | Plan::Sort(_, _, all) | Plan::Expand { calls: all, .. } => {
                 all.iter().collect()
             }

@@ -1,9 +1,9 @@
 //! Keeps subqueries from reading a whole table for each row.
 //!
-//! A read within a subquery whose terms equate its rows with values of the enclosing query becomes
-//! a *probe*, which can change to a hash table. That leaves the subquery as it is, so it suits
-//! every kind, with aggregates and NULLs. EXISTS and IN among the terms of WHERE also become
-//! semi-joins, which probe for a batch of rows in one call.
+//! A read within a subquery whose predicates equate its rows with values of the enclosing query
+//! becomes a *probe*, which can change to a hash table. That leaves the subquery as it is, so it
+//! suits every kind, with aggregates and NULLs. EXISTS and IN among the predicates of WHERE also
+//! become semi-joins, which probe for a batch of rows in one call.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::items::{Input, Item, Planned, own_path};
 use super::order::{Goal, LOOKUP_COST};
 use super::{HashSide, Plan, Planner, Search, SemiJoin, Subquery};
 use crate::logical::predicates::{has_row_subquery, is_volatile, is_within, may_fail};
-use crate::logical::{self, JoinTree, Select, SortKey, Source, SubqueryKind};
+use crate::logical::{self, CommonQuery, JoinTree, SortKey, Source, SubqueryKind};
 
 /// The cost of a read that needs a call of its own.
 const CALL_COST: f64 = 30.0;
@@ -30,25 +30,64 @@ const MAX_SEMI_JOINS: usize = 4;
 /// The fewest values of a key whose hash table replaces a read with one bound.
 const MIN_KEY_VALUES: f64 = 100.0;
 
-impl Planner<'_> {
-    /// Plans the subqueries of a statement under their own numbers.
-    pub(super) fn plan_subqueries(&mut self, all: Vec<logical::Subquery>) -> Result<()> {
-        // The planner's own subqueries come after them, so their places must exist from the start.
-        let empty = || Subquery::set(Plan::Values(Vec::new()), Estimate { rows: 0.0, cost: 0.0 });
-        self.subqueries.resize_with(all.len(), empty);
-        for (number, subquery) in all.into_iter().enumerate() {
-            self.subqueries[number] = self.subquery(subquery)?;
+/// The subqueries that have plans, by their numbers.
+#[derive(Default)]
+pub struct Subqueries {
+    /// The number of those in the logical plan.
+    logical: usize,
+    planned: Vec<Subquery>,
+    /// The planner's own, whose numbers follow those of the logical plan.
+    implied: Vec<Subquery>,
+}
+
+impl Subqueries {
+    /// Returns a subquery's plan, unless the statement has no such number. Panics if a subquery of
+    /// the logical plan has no plan yet.
+    pub fn get(&self, number: usize) -> Option<&Subquery> {
+        match number.checked_sub(self.logical) {
+            None => Some(&self.planned[number]),
+            Some(place) => self.implied.get(place),
         }
-        Ok(())
     }
 
-    fn subquery(&mut self, subquery: logical::Subquery) -> Result<Subquery> {
+    pub fn iter(&self) -> impl Iterator<Item = &Subquery> {
+        assert_eq!(self.planned.len(), self.logical, "Each place in the list is a number.");
+        self.planned.iter().chain(&self.implied)
+    }
+
+    pub fn into_all(self) -> Arc<[Subquery]> {
+        self.planned.into_iter().chain(self.implied).collect()
+    }
+}
+
+impl Planner<'_> {
+    /// Plans subqueries and common queries in the binder's order, so that none waits for another.
+    pub(super) fn plan_parts(
+        &mut self,
+        subqueries: Vec<logical::Subquery>,
+        common: Vec<CommonQuery>,
+    ) -> Result<()> {
+        self.subqueries.logical = subqueries.len();
+        let mut subqueries = subqueries.into_iter();
+        for CommonQuery { query, slot, earlier_subqueries } in common {
+            let due = earlier_subqueries - self.subqueries.planned.len();
+            subqueries.by_ref().take(due).try_for_each(|it| self.add_subquery(it))?;
+            let plan = self.query(query)?;
+            self.common.push(match slot {
+                Some(slot) => Plan::Shared(slot, plan).into(),
+                None => plan,
+            });
+        }
+        subqueries.try_for_each(|it| self.add_subquery(it))
+    }
+
+    fn add_subquery(&mut self, subquery: logical::Subquery) -> Result<()> {
         let logical::Subquery { kind, select, slots, is_correlated, .. } = subquery;
         let mut search = None;
-        if let Some(Select { from, .. }) = subquery.search {
+        if let Some(from) = subquery.search {
             let goal = Goal { order: Vec::new(), rows: 1.0 };
             let Planned { plan, estimate, .. } = self.tree(from.tree, &from.used, &goal)?;
-            let own = Vec::from_iter(subquery.compared.iter().map(|it| it.slot));
+            let own = subquery.compared_slots;
             if Constancy::given(&[&slots[..], &own].concat(), &self.subqueries)
                 .holds_for_plan(&plan)
             {
@@ -57,53 +96,56 @@ impl Planner<'_> {
                 search = Some(Search { plan: plan.into(), estimate, slots: own, is_nullable });
             }
         }
-        let Planned { plan, estimate, .. } = self.select(select)?;
+        let (plan, estimate) = self.select(select)?;
         let plan = Plan::project(plan.into(), subquery.conversions);
         let is_pure = Constancy::given(&slots, &self.subqueries).holds_for_plan(&plan);
         // A correlated subquery may run again for each column.
         if kind == SubqueryKind::Row && is_correlated && !is_pure {
             return Err(Error::unsupported("a volatile subquery that sets several columns"));
         }
-        Ok(Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search })
+        let planned = Subquery { kind, plan, estimate, slots, is_correlated, is_pure, search };
+        self.subqueries.planned.push(planned);
+        Ok(())
     }
 
-    /// Removes the terms that are better tested above a read with this path, which gives about
+    /// Removes the predicates that are better tested above a read with this path, which gives about
     /// `rows` rows.
-    pub(super) fn take_late_terms(
+    pub(super) fn take_late_predicates(
         &self,
-        terms: &mut Vec<Expr>,
+        predicates: &mut Vec<Expr>,
         path: Option<&Path>,
         rows: f64,
     ) -> Vec<Expr> {
-        let is_sought = |term: &Expr| {
-            term.contains(&mut |part| {
+        let is_sought = |predicate: &Expr| {
+            predicate.contains(&mut |part| {
                 matches!(part, Expr::Subquery(..))
                     && path.is_some_and(|path| path.seeks(&mut |value| value == part))
             })
         };
-        let is_cheaper_by_search = |term: &Expr| {
-            let Some(join) = self.semi_join(term) else { return false };
-            let Subquery { estimate, search: Some(search), .. } = &self.subqueries[join.subquery]
+        let is_cheaper_by_search = |predicate: &Expr| {
+            let Some(join) = self.semi_join(predicate) else { return false };
+            let Some(Subquery { estimate, search: Some(search), .. }) =
+                self.subqueries.get(join.subquery)
             else {
                 return false;
             };
             let call = if let Plan::Probe(..) = *search.plan { LOOKUP_COST } else { CALL_COST };
             rows * (call + search.estimate.cost) < estimate.cost
         };
-        let is_late = |term: &mut Expr| {
-            let is_for_rows = has_row_subquery(term) || is_cheaper_by_search(term);
-            is_for_rows && !term.columns().is_empty() && !is_sought(term)
+        let is_late = |predicate: &mut Expr| {
+            let is_for_rows = has_row_subquery(predicate) || is_cheaper_by_search(predicate);
+            is_for_rows && !predicate.columns().is_empty() && !is_sought(predicate)
         };
-        terms.extract_if(.., is_late).collect()
+        predicates.extract_if(.., is_late).collect()
     }
 
-    /// Tests terms on the rows of a plan, as semi-joins where they can be.
-    pub(super) fn test_subqueries(&self, mut plan: Plan, terms: Vec<Expr>) -> Plan {
+    /// Tests predicates on the rows of a plan, as semi-joins where they can be.
+    pub(super) fn test_subqueries(&self, mut plan: Plan, predicates: Vec<Expr>) -> Plan {
         let (mut joins, mut others) = (Vec::new(), Vec::new());
-        for term in terms {
-            match self.semi_join(&term) {
+        for predicate in predicates {
+            match self.semi_join(&predicate) {
                 Some(join) if joins.len() < MAX_SEMI_JOINS => joins.push(join),
-                _ => others.push(term),
+                _ => others.push(predicate),
             }
         }
         for join in joins {
@@ -112,7 +154,7 @@ impl Planner<'_> {
         plan.filter(others)
     }
 
-    /// Returns the hash table of an item whose terms equate it with values of an enclosing query.
+    /// Returns the hash table of an item that predicates equate with values of an outer query.
     pub(super) fn probe_side(
         &mut self,
         item: &Item,
@@ -141,8 +183,8 @@ impl Planner<'_> {
     /// Returns a hash table that can replace the repeated reads of an item, with rows in an order.
     /// Each pair is a key and its wanted value.
     ///
-    /// The table holds rows that the statement may never ask for. So it leaves each term that could
-    /// fail to the rows that are found.
+    /// The table holds rows that the statement may never ask for. So it leaves each predicate that
+    /// could fail to the rows that are found.
     pub(super) fn optional_side(
         &mut self,
         item: &Item,
@@ -157,9 +199,9 @@ impl Planner<'_> {
         if pairs.is_empty() {
             return None;
         }
-        let (early, terms): (Vec<Expr>, Vec<Expr>) =
-            item.terms.iter().cloned().partition(|term| is_fixed(term) && !may_fail(term));
-        let rows = item.all_rows * item.estimator(&self.subqueries).share_of_all(&early);
+        let (early, predicates): (Vec<Expr>, Vec<Expr>) =
+            item.predicates.iter().cloned().partition(|it| is_fixed(it) && !may_fail(it));
+        let rows = item.all_rows * item.estimator(&self.subqueries).joint_selectivity(&early);
         let (plan, cost) = match &item.input {
             Input::Table(table) => {
                 let path = own_path(table, &early, order, &self.subqueries);
@@ -185,41 +227,44 @@ impl Planner<'_> {
             estimate,
             keys,
             values,
-            terms,
+            predicates,
             columns,
             width,
             is_indexed,
         })
     }
 
-    /// Adds `key IN (SELECT ..)` to a table's terms where an EXISTS implies that, and an index then
-    /// finds the few rows that it can hold for.
+    /// Adds `key IN (SELECT ..)` to a table's predicates where an EXISTS implies that, and an index
+    /// then finds the few rows that it can hold for.
     pub(super) fn add_implied_sets(
         &mut self,
         table: &StoredTable,
-        terms: &mut Vec<Expr>,
+        predicates: &mut Vec<Expr>,
         pool: &[Expr],
     ) {
-        for term in pool {
-            let Expr::Subquery(..) = term else { continue };
-            let Some((value, set)) = self.implied_set(term, table) else { continue };
-            let before = table.cost(&own_path(table, terms, &[], &self.subqueries));
+        for predicate in pool {
+            let Expr::Subquery(..) = predicate else { continue };
+            let Some((value, set)) = self.implied_set(predicate, table) else { continue };
+            let before = table.cost(&own_path(table, predicates, &[], &self.subqueries));
             let set_cost = set.estimate.cost;
-            let array = Expr::Subquery(self.subqueries.len(), Vec::new());
-            self.subqueries.push(set);
-            terms.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
-            let after = table.cost(&own_path(table, terms, &[], &self.subqueries));
+            let number = self.subqueries.logical + self.subqueries.implied.len();
+            let array = Expr::Subquery(number, Vec::new());
+            self.subqueries.implied.push(set);
+            predicates.push(Expr::Any(Comparison::Equal, true, [value, array].into()));
+            let after = table.cost(&own_path(table, predicates, &[], &self.subqueries));
             if (set_cost + after * LOOKUP_COST) * MIN_GAIN > before {
-                terms.pop();
-                self.subqueries.pop();
+                predicates.pop();
+                self.subqueries.implied.pop();
             }
         }
     }
 
-    /// Returns a value of a table's row, and a set that has it whenever a term of EXISTS is true.
-    fn implied_set(&self, term: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
-        let join =
-            self.semi_join(term).filter(|it| self.subqueries[it.subquery].search.is_none())?;
+    /// Returns a value of a table's row, and a set that has it whenever an EXISTS is true.
+    fn implied_set(&self, predicate: &Expr, table: &StoredTable) -> Option<(Expr, Subquery)> {
+        let join = self.semi_join(predicate)?;
+        if self.subqueries.get(join.subquery)?.search.is_some() {
+            return None;
+        }
         let Plan::Probe(_, side) = &*join.plan else { return None };
         let Plan::Scan(_) = *side.plan else { return None };
         let (key, value) = side.keys.iter().zip(&side.values).find_map(|(key, value)| {
@@ -228,13 +273,22 @@ impl Planner<'_> {
             let is_own = is_within(value, std::slice::from_ref(&table.columns));
             (is_own && !may_fail(key)).then(|| (key.clone(), value.clone()))
         })?;
-        Some((value, Subquery::set(Plan::Project(side.plan.clone(), vec![key]), side.estimate)))
+        let set = Subquery {
+            kind: SubqueryKind::Set,
+            plan: Plan::Project(side.plan.clone(), vec![key]).into(),
+            estimate: side.estimate,
+            slots: Vec::new(),
+            is_correlated: false,
+            is_pure: true,
+            search: None,
+        };
+        Some((value, set))
     }
 
-    /// Returns the semi-join that a term of EXISTS or IN, or its negation, can become.
-    fn semi_join(&self, term: &Expr) -> Option<SemiJoin> {
+    /// Returns the semi-join that EXISTS or IN, or its negation, can become.
+    fn semi_join(&self, predicate: &Expr) -> Option<SemiJoin> {
         let (is_anti, test) =
-            if let Expr::Not(inner) = term { (true, &**inner) } else { (false, term) };
+            if let Expr::Not(inner) = predicate { (true, &**inner) } else { (false, predicate) };
         let (number, arguments) = match test {
             Expr::Subquery(number, arguments) => (*number, arguments.clone()),
             Expr::Any(Comparison::Equal, _, pair) => {
@@ -248,7 +302,7 @@ impl Planner<'_> {
         let mut counts = Vec::new();
         let mut nullable = 0;
         let plan = match &subquery.search {
-            _ if is_volatile(term) => return None,
+            _ if is_volatile(predicate) => return None,
             // NOT IN is unknown for every value that is absent, once the subquery has a NULL.
             Some(search) if is_anti && search.is_nullable => return None,
             Some(search) => {
@@ -261,17 +315,18 @@ impl Planner<'_> {
             }
             None => return None,
         };
-        let (term, plan) = (term.clone(), plan.clone());
-        Some(SemiJoin { is_anti, term, subquery: number, plan, slots, arguments, counts, nullable })
-    }
-}
-
-impl Subquery {
-    /// Returns the set of the values of a plan that reads nothing outside itself.
-    fn set(plan: Plan, estimate: Estimate) -> Subquery {
-        let kind = SubqueryKind::Set;
-        let (plan, slots) = (plan.into(), Vec::new());
-        Subquery { kind, plan, estimate, slots, is_correlated: false, is_pure: true, search: None }
+        let predicate = predicate.clone();
+        let plan = plan.clone();
+        Some(SemiJoin {
+            is_anti,
+            predicate,
+            subquery: number,
+            plan,
+            slots,
+            arguments,
+            counts,
+            nullable,
+        })
     }
 }
 
@@ -292,7 +347,7 @@ fn find_probe<'a>(plan: &'a Arc<Plan>, counts: &mut Vec<Expr>) -> Option<&'a Arc
     }
 }
 
-/// Returns whether an output can be NULL, unless it is a NOT NULL column of an inner join.
+/// Returns false for a NOT NULL column of a table that is not the right side of a left join.
 fn may_be_null(output: &Expr, tree: &JoinTree) -> bool {
     let Expr::Column(column) = output else { return true };
     let Some(item) = tree.items.iter().find(|it| it.columns.contains(column)) else { return true };

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use spanner_keys::{Lock, Timestamp};
 use spanner_values::{Error, Result, Value, code, error, fail};
 
-use super::Context;
+use super::SessionState;
 use crate::store::{Isolation, LockSpace, Transaction};
 
 const MAX_LOCKS: usize = 10_000;
@@ -105,7 +105,7 @@ impl Advisory {
     }
 }
 
-impl Context {
+impl SessionState {
     /// Confirms some advisory locks. The loss of one ends its transaction, or else the session.
     pub async fn confirm_advisory_locks(&mut self, most: usize) -> Result<()> {
         let advisory = &mut self.advisory;
@@ -200,7 +200,7 @@ impl Context {
         let count = held.map(|it| &mut it.session_counts[place(mode)]);
         let Some(count) = count.filter(|count| **count > 0) else {
             let kind = if mode == Lock::Shared { "ShareLock" } else { "ExclusiveLock" };
-            self.notify("WARNING", code::WARNING, format!("you don't own a lock of type {kind}"));
+            self.warn(code::WARNING, format!("you don't own a lock of type {kind}"));
             return false;
         };
         *count -= 1;

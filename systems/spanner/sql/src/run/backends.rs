@@ -8,10 +8,10 @@ use std::time::Duration;
 use spanner_syntax::ast::{Alteration, Definition, ObjectKind};
 use spanner_values::{Result, Row, Type, UNIX_EPOCH, Value, code, error, fail};
 
-use super::Context;
-use crate::activity::{Activity, Found, Interruption, Survey};
-use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER};
-use crate::system::SystemTable;
+use super::{Context, SessionState};
+use crate::activity::{Found, Interruption, Survey};
+use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER, SystemTable};
+use crate::database::Activity;
 
 /// The microseconds for which a statement uses one survey, so that its rows share it.
 const SURVEY_LIFE: i64 = 100_000;
@@ -29,7 +29,7 @@ impl Context {
         name: &str,
         arguments: &[Value],
     ) -> Result<Option<Value>> {
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let port = |address: Option<SocketAddr>| address.map(|it| i32::from(it.port())).into();
         Ok(Some(match (name, arguments) {
             ("pg_notify", [channel, payload]) => {
@@ -44,7 +44,7 @@ impl Context {
                 (database.listeners.most_bytes() as f64 / database.sizes.queued_bytes as f64).into()
             }
             ("pg_stat_clear_snapshot", _) => {
-                self.transaction.survey = None;
+                self.survey = None;
                 "".into()
             }
             ("pg_blocking_pids", [id]) => {
@@ -70,7 +70,7 @@ impl Context {
 
     pub(super) async fn surveyed_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
         if table.shows_index_builds() && !self.transaction.is_replay {
-            let database = self.transaction.database.clone();
+            let database = self.database.clone();
             let survey = self.transaction.race(Box::pin(database.find_index_builds())).await?;
             self.warn_of_gaps(&survey);
             return table.surveyed_rows(
@@ -84,6 +84,25 @@ impl Context {
         table.surveyed_rows(&survey, &self.namespace(), &self.environment, time)
     }
 
+    /// Returns the sessions and locks of all nodes, and the time of that survey.
+    async fn survey(&mut self) -> Result<(Arc<Survey>, i64)> {
+        let database = self.database.clone();
+        if self.transaction.is_replay {
+            return Ok(Default::default());
+        } else if let Some((survey, time)) = &self.survey
+            && (0..SURVEY_LIFE).contains(&(self.clock() - time))
+        {
+            return Ok((survey.clone(), *time));
+        }
+        let survey = self.transaction.race(Box::pin(database.survey())).await?;
+        self.frame.budget.check(survey.size())?;
+        self.warn_of_gaps(&survey);
+        let now = self.clock();
+        Ok(self.survey.insert((survey.into(), now)).clone())
+    }
+}
+
+impl SessionState {
     /// Waits for the sessions of a database that a definition drops or renames, or with FORCE ends
     /// them. It comes before the lock of the catalog, which one of them may have.
     pub async fn vacate_database(&mut self, definition: &Definition) -> Result<()> {
@@ -114,7 +133,7 @@ impl Context {
     }
 
     async fn wait_until_unused(&mut self, oid: u32, name: &str, is_forced: bool) -> Result<()> {
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let deadline = self.clock() + LEAVING_PATIENCE.as_micros() as i64;
         loop {
             let survey =
@@ -142,23 +161,6 @@ impl Context {
         }
     }
 
-    /// Returns the sessions and locks of all nodes, and the time of that survey.
-    async fn survey(&mut self) -> Result<(Arc<Survey>, i64)> {
-        let database = self.transaction.database.clone();
-        if self.transaction.is_replay {
-            return Ok(Default::default());
-        } else if let Some((survey, time)) = &self.transaction.survey
-            && (0..SURVEY_LIFE).contains(&(self.clock() - time))
-        {
-            return Ok((survey.clone(), *time));
-        }
-        let survey = self.transaction.race(Box::pin(database.survey())).await?;
-        self.frame.budget.check(survey.size())?;
-        self.warn_of_gaps(&survey);
-        let now = self.clock();
-        Ok(self.transaction.survey.insert((survey.into(), now)).clone())
-    }
-
     /// Ends a session. With a timeout in milliseconds, it waits for that end.
     async fn terminate(&mut self, process_id: i32, timeout: i64) -> Result<bool> {
         if timeout < 0 {
@@ -167,11 +169,14 @@ impl Context {
         let Some(target) = self.interrupt(process_id, Interruption::Terminate).await? else {
             return Ok(false);
         };
-        let database = self.transaction.database.clone();
+        let database = self.database.clone();
         let deadline = self.clock().saturating_add(timeout.saturating_mul(1000));
         while timeout > 0 && !self.transaction.race(Box::pin(database.has_ended(&target))).await? {
             if self.clock() >= deadline {
-                self.warn(format!("backend with PID {process_id} did not terminate in time"));
+                self.warn(
+                    code::WARNING,
+                    format!("backend with PID {process_id} did not terminate in time"),
+                );
                 return Ok(false);
             }
             self.transaction.pause(POLL_PERIOD).await?;
@@ -184,8 +189,8 @@ impl Context {
         if self.transaction.is_replay {
             return Ok(None);
         }
-        let database = self.transaction.database.clone();
-        let known = self.transaction.survey.as_ref().and_then(|it| it.0.session(process_id));
+        let database = self.database.clone();
+        let known = self.survey.as_ref().and_then(|it| it.0.session(process_id));
         let target = if let Some(known) = known {
             known.clone()
         } else {
@@ -193,7 +198,10 @@ impl Context {
             let survey = self.transaction.race(Box::pin(database.find_sessions(&is_meant))).await?;
             let Some(found) = survey.session(process_id) else {
                 self.warn_of_gaps(&survey);
-                self.warn(format!("PID {process_id} is not a PostgreSQL backend process"));
+                self.warn(
+                    code::WARNING,
+                    format!("PID {process_id} is not a PostgreSQL backend process"),
+                );
                 return Ok(None);
             };
             found.clone()
@@ -205,7 +213,10 @@ impl Context {
         // A statement that began again would interrupt later statements too.
         self.sequences.has_set = true;
         if !self.transaction.race(Box::pin(database.interrupt(&target, kind))).await? {
-            self.warn(format!("node n{} does not answer, and may not get the signal", target.node));
+            self.warn(
+                code::WARNING,
+                format!("node n{} does not answer, and may not get the signal", target.node),
+            );
             return Ok(None);
         }
         // The target may be this session.
@@ -240,12 +251,8 @@ impl Context {
     fn warn_of_gaps(&mut self, survey: &Survey) {
         for gap in &survey.gaps {
             if self.notices.iter().all(|(_, notice)| notice.message != *gap) {
-                self.warn(gap.clone());
+                self.warn(code::WARNING, gap.clone());
             }
         }
-    }
-
-    fn warn(&mut self, message: String) {
-        self.notify("WARNING", code::WARNING, message);
     }
 }

@@ -12,12 +12,14 @@
 use bytes::Bytes;
 use spanner_keys::{Lock, Refusal};
 use spanner_values::stored::{decode_row, encode_row};
-use spanner_values::{Error, Expr, Result, Row, Value, Volatility, code};
+use spanner_values::{Error, Expr, Result, Row, Value, code};
 
-use super::{Context, TablePages, duplicate_error};
-use crate::activity::{IndexBuild, Progress};
+use super::{Context, SessionState, TablePages, duplicate_error};
+use crate::activity::Progress;
 use crate::catalog::{Table, index_prefix};
+use crate::database::IndexBuild;
 use crate::logical::Rules;
+use crate::logical::predicates::is_volatile;
 use crate::store::{
     Access, Cursor, Entry, Isolation, Locked, PAGE_ROWS, Transaction, prefix_span, refusal_error,
 };
@@ -48,7 +50,7 @@ pub(super) struct Staging<'a> {
     rows: Vec<Entry>,
 }
 
-impl Context {
+impl SessionState {
     /// Returns whether the entries of a new index may be written in batches.
     pub fn may_stage_index(&self, rules: &Rules, place: usize) -> bool {
         let (table, index) = (&rules.table, &rules.indexes[place]);
@@ -139,53 +141,6 @@ impl Context {
         })
     }
 
-    /// Gives all rows their value of a new column in place, if the table needs and allows that.
-    /// Returns whether it has. `default` is `None` for a column that needs no rewrite: its rows may
-    /// still have the values of a definition that has failed.
-    pub async fn stage_column(
-        &mut self,
-        table: &Table,
-        position: usize,
-        default: Option<&Expr>,
-    ) -> Result<bool> {
-        let marker = Bytes::copy_from_slice(&table.oid.to_be_bytes());
-        let markers = [marker.clone()];
-        let column = &table.columns[position];
-        let mut value = Value::Null;
-        if let Some(expr) = default {
-            let is_uniform = expr.volatility() != Volatility::Volatile && expr.columns().is_empty();
-            let is_plain = column.domain.is_none() && !column.is_generated;
-            if !is_uniform || !is_plain || !self.is_large(table).await? {
-                return Ok(false);
-            }
-            value = self.evaluate(std::slice::from_ref(expr), &[]).await?.remove(0);
-            if value.is_null() && column.is_not_null {
-                return Ok(false);
-            }
-            self.stage_values(table, position, &value, &marker).await?;
-        } else if self.transaction.get_all(&markers, Access::Latest).await? != [None] {
-            self.stage_values(table, position, &value, &marker).await?;
-        }
-        let is_marked = self.transaction.lock_unseen(&marker).await?.is_some();
-        if default.is_none() && !is_marked {
-            return Ok(false);
-        }
-        // The batches have skipped locked rows, and others have written since.
-        let mut cursor = [rows_of(table)];
-        while !cursor[0].is_done() {
-            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive.into());
-            let page = page.await?.remove(0);
-            self.tick(page.len()).await?;
-            for (key, row) in page {
-                if let Some(row) = with_value(&row, position, &value)? {
-                    self.transaction.buffer.write(key, Some(row), false)?;
-                    self.relieve_buffer().await?;
-                }
-            }
-        }
-        self.transaction.buffer.write(marker, None, false).map(|()| true)
-    }
-
     async fn write_batches(
         &mut self,
         staging: &mut Staging<'_>,
@@ -263,8 +218,9 @@ impl Context {
         if !committed.is_ok_and(|it| it.columns.len() == position) {
             return Ok(());
         }
-        let owner = (&self.transaction.database, self.transaction.signal.session);
-        let mut progress = Progress::begin(owner, (table.oid, IndexBuild::NO_INDEX), false);
+        let session = self.transaction.signal.session;
+        let mut progress =
+            Progress::begin(&self.database, session, table.oid, IndexBuild::NO_INDEX, false);
         let mut cursor = [rows_of(table)];
         while !cursor[0].is_done() {
             let (mut batch, found) = self.begin_batch(marker, tried).await?;
@@ -305,7 +261,7 @@ impl Context {
             self.tick(page.len()).await?;
         }
         // A node of an earlier version would add a column without a look at the marker.
-        Ok(bytes > self.most_buffered_bytes() && self.transaction.has_feed().await?)
+        Ok(bytes > self.most_buffered_bytes() && self.transaction.is_upgraded().await?)
     }
 
     pub fn most_buffered_bytes(&self) -> usize {
@@ -327,6 +283,55 @@ impl Context {
         // The fences have shown the helper every change of the table.
         self.transaction.check_catalog_lock(&batch.snapshot.catalog)?;
         Ok((batch, found))
+    }
+}
+
+impl Context {
+    /// Gives all rows their value of a new column in place, if the table needs and allows that.
+    /// Returns whether it has. `default` is `None` for a column that needs no rewrite: its rows may
+    /// still have the values of a definition that has failed.
+    pub async fn stage_column(
+        &mut self,
+        table: &Table,
+        position: usize,
+        default: Option<&Expr>,
+    ) -> Result<bool> {
+        let marker = Bytes::copy_from_slice(&table.oid.to_be_bytes());
+        let markers = [marker.clone()];
+        let column = &table.columns[position];
+        let mut value = Value::Null;
+        if let Some(expr) = default {
+            let is_uniform = !is_volatile(expr) && expr.columns().is_empty();
+            let is_plain = column.domain.is_none() && !column.is_generated;
+            if !is_uniform || !is_plain || !self.is_large(table).await? {
+                return Ok(false);
+            }
+            value = self.evaluate(std::slice::from_ref(expr), &[]).await?.remove(0);
+            if value.is_null() && column.is_not_null {
+                return Ok(false);
+            }
+            self.stage_values(table, position, &value, &marker).await?;
+        } else if self.transaction.get_all(&markers, Access::Latest).await? != [None] {
+            self.stage_values(table, position, &value, &marker).await?;
+        }
+        let is_marked = self.transaction.lock_unseen(&marker).await?.is_some();
+        if default.is_none() && !is_marked {
+            return Ok(false);
+        }
+        // The batches have skipped locked rows, and others have written since.
+        let mut cursor = [rows_of(table)];
+        while !cursor[0].is_done() {
+            let page = self.transaction.fetch(&mut cursor, PAGE_ROWS, Lock::Exclusive.into());
+            let page = page.await?.remove(0);
+            self.tick(page.len()).await?;
+            for (key, row) in page {
+                if let Some(row) = with_value(&row, position, &value)? {
+                    self.transaction.buffer.write(key, Some(row), false)?;
+                    self.relieve_buffer().await?;
+                }
+            }
+        }
+        self.transaction.buffer.write(marker, None, false).map(|()| true)
     }
 }
 

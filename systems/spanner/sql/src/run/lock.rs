@@ -45,6 +45,9 @@ impl Operator {
             let is_streamed = is_streamed(&self.inputs[0].plan);
             context.transaction.note_skipping_scan(table.table.oid, is_streamed);
             context.transaction.note_candidates(&row_keys(table, &rows));
+            if context.has_chosen_isolation() {
+                context.transaction.note_chosen_level();
+            }
             skips = true;
         }
         if let (Some(view), Some(_)) = (context.frame.view, &context.frame.suspension) {
@@ -305,16 +308,16 @@ impl Context {
     ) -> Task<'a, Result<bool>> {
         Box::pin(async move {
             match conditions {
-                Conditions::Inner(parts, terms) => {
+                Conditions::Inner(parts, predicates) => {
                     for part in parts {
                         if !self.passes_again(part, row).await? {
                             return Ok(false);
                         }
                     }
-                    self.passes(terms, row).await
+                    self.passes(predicates, row).await
                 }
-                Conditions::Left(terms, right_columns) => {
-                    if !self.passes(terms, row).await? {
+                Conditions::Left(predicates, right_columns) => {
+                    if !self.passes(predicates, row).await? {
                         row[right_columns.clone()].fill(Value::Null);
                     }
                     Ok(true)

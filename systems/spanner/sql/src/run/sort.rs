@@ -1,11 +1,12 @@
 //! Sorts, and FETCH FIRST WITH TIES.
 
-use spanner_values::{Comparison, Expr, Result, Row, Type, Volatility};
+use spanner_values::{Comparison, Expr, Result, Row, Type};
 
 use super::operator::limit_and_offset;
 use super::spill::{Sorter, compare};
 use super::{Context, Operator};
 use crate::logical::SortKey;
+use crate::logical::predicates::is_volatile;
 use crate::plan::Plan;
 use crate::store::PAGE_ROWS;
 
@@ -85,7 +86,7 @@ impl Operator {
         let Plan::Project(input, outputs) = &*projection.plan else { return };
         let Plan::Scan(scan) = &**input else { return };
         let (key, bound) = (keys[0], &worst[keys[0].column]);
-        if bound.is_null() || outputs.iter().any(|it| it.volatility() == Volatility::Volatile) {
+        if bound.is_null() || outputs.iter().any(is_volatile) {
             return;
         }
         let how = match (key.is_descending, keys.len()) {
@@ -96,10 +97,10 @@ impl Operator {
         };
         let value = &outputs[key.column];
         let bound = Expr::Constant(bound.clone(), Type::Unknown);
-        let mut term = Expr::Compare(how, [value.clone(), bound].into());
+        let mut predicate = Expr::Compare(how, [value.clone(), bound].into());
         if key.has_nulls_first {
-            term = Expr::Or(vec![term, Expr::IsNull(value.clone().into())]);
+            predicate = Expr::Or(vec![predicate, Expr::IsNull(value.clone().into())]);
         }
-        projection.inputs[0].scan.narrow(scan, &term, context);
+        projection.inputs[0].scan.narrow(scan, &predicate, context);
     }
 }

@@ -11,7 +11,7 @@ use spanner_keys::{SessionNumber, Timestamp};
 use spanner_values::{Error, Result, error};
 
 use super::row_file::DiskUsage;
-use crate::database::lock;
+use crate::sync::lock;
 use crate::{Map, Task};
 
 /// The part of a session that all its transactions share with other tasks.
@@ -26,14 +26,10 @@ pub struct Signal {
     waker: Mutex<Option<Waker>>,
     /// The earliest time that the session may still read, or 0.
     held_time: AtomicU64,
-    /// Whether the session has learned that all nodes know patient transactions.
+    /// Whether the session has learned that no node runs release 3.
     pub(super) is_upgraded: AtomicBool,
-    /// Whether it has learned that they know the feed.
-    pub(super) has_feed: AtomicBool,
     /// Whether the last check of its SKIP LOCKED has failed.
     pub(super) has_missed_row: AtomicBool,
-    /// Whether it has learned that they know the downgrade of locks.
-    pub(super) has_downgrade: AtomicBool,
 }
 
 impl Signal {

@@ -7,7 +7,7 @@ mod values;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use crate::client::{TestMap, node, run};
+use crate::client::{TestMap, node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: &[&str] = &[
@@ -49,12 +49,7 @@ fn statements() -> impl Iterator<Item = &'static str> {
 #[test]
 fn answers_are_those_of_postgresql() {
     for transcript in TRANSCRIPTS {
-        let (mut session, mut expected) = (node(&Arc::default()), transcript.lines().peekable());
-        while let Some(statement) = expected.next() {
-            let lines: Vec<_> =
-                std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';'))).collect();
-            assert_eq!(run(&mut session, statement), lines.join("\n"), "{statement}");
-        }
+        replay(&mut node(&Arc::default()), transcript);
     }
 }
 
@@ -143,7 +138,7 @@ fn the_user_learns_that_an_index_has_no_entries() {
 #[test]
 fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
     let map = Arc::<TestMap>::default();
-    map.lacks_feed.store(true, SeqCst);
+    map.has_old_node.store(true, SeqCst);
     let mut session = node(&map);
     for (text, answer) in [
         ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
@@ -173,26 +168,11 @@ fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
 fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
     let map = Arc::<TestMap>::default();
     run(&mut node(&map), "create table t (a text collate \"C\")");
-    map.lacks_downgrade.store(true, SeqCst);
+    map.has_old_node.store(true, SeqCst);
     let mut session = node(&map);
     assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
     run(&mut session, "insert into t values ('É', 'É')");
     assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
-}
-
-#[test]
-fn a_composite_type_shows_that_the_old_nodes_obey_collations() {
-    let map = Arc::<TestMap>::default();
-    map.lacks_downgrade.store(true, SeqCst);
-    let mut session = node(&map);
-    for (text, answer) in [
-        ("create type pair as (a int)", "WARNING:  01000\nCREATE TYPE"),
-        ("create type other as (a int)", "CREATE TYPE"),
-        ("create table t as select 'É' collate \"C\" a", "SELECT 1"),
-        ("select lower(a) from t", "É"),
-    ] {
-        assert_eq!(run(&mut session, text), answer, "{text}");
-    }
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.
@@ -200,6 +180,16 @@ fn chain(length: usize, tables: usize) -> String {
     let others: String = (0..tables).map(|it| format!(", (values (1)) v{it}")).collect();
     let links = (1..length).map(|it| format!(", q{it} as (select a from q{}{others})", it - 1));
     format!("with q0 as (select 1 a){} table q{}", links.collect::<String>(), length - 1)
+}
+
+/// A routine at the end of a deep recursion has little stack left for the planner.
+#[test]
+fn a_chain_of_queries_is_planned_without_recursion() {
+    let test = || {
+        let mut session = node(&Arc::default());
+        assert_eq!(run(&mut session, &format!("prepare p as {}", chain(450, 0))), "PREPARE");
+    };
+    std::thread::Builder::new().stack_size(2 << 20).spawn(test).unwrap().join().unwrap();
 }
 
 #[test]

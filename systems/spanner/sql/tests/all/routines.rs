@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use spanner_keys::Refusal;
 use spanner_sql::{Database, Limits, Session};
 
-use crate::client::{TestMap, connect, node, run};
+use crate::client::{TestMap, connect, node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: [&str; 7] = [
@@ -41,13 +41,7 @@ fn on_large_stack(test: impl FnOnce() + Send + 'static) {
 #[test]
 fn answers_are_those_of_postgresql() {
     for transcript in TRANSCRIPTS {
-        let mut session = node(&Arc::default());
-        let mut expected = transcript.lines().peekable();
-        while let Some(statement) = expected.next() {
-            let lines = std::iter::from_fn(|| expected.next_if(|it| !it.ends_with(';')));
-            let lines = Vec::from_iter(lines).join("\n");
-            assert_eq!(run(&mut session, statement), lines, "{statement}");
-        }
+        replay(&mut node(&Arc::default()), transcript);
     }
 }
 
@@ -90,12 +84,13 @@ fn missing_features_are_refused() {
 #[test]
 fn definitions_that_an_earlier_node_cannot_read_wait_for_its_upgrade() {
     let map: Arc<TestMap> = Arc::default();
+    map.has_old_node.store(true, SeqCst);
     let mut session = with_table(&map);
     define(&mut session, "create table c (a int references t)");
-    for lacks_feed in [true, false] {
-        map.lacks_feed.store(lacks_feed, SeqCst);
+    for has_old_node in [true, false] {
+        map.has_old_node.store(has_old_node, SeqCst);
         for text in [ADD_ONE, "alter table c disable trigger all"] {
-            assert_eq!(run(&mut session, text) == "ERROR:  55000", lacks_feed, "{text}");
+            assert_eq!(run(&mut session, text) == "ERROR:  55000", has_old_node, "{text}");
         }
     }
 }

@@ -49,6 +49,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use lsm::engine::{self, Event};
+use lsm::tree::FileId;
 use model::{NodeId, Out};
 use served::Output;
 
@@ -89,6 +90,13 @@ impl Node {
     pub(crate) fn with_files(mut self) -> Node {
         self.files.is_enabled = true;
         self
+    }
+
+    /// Removes files once the node's message to itself shows that no durable record names them.
+    pub(super) fn remove_files(&mut self, from: NodeId, files: Vec<FileId>) {
+        if from == self.me {
+            self.engine.remove(files);
+        }
     }
 
     /// Lets its repairs give up the writes that no member can read. Only an operator can know that
