@@ -80,13 +80,15 @@ pub async fn serve_stream(
                     Poll::Ready(end) => (is_open, failure) = (false, end.err()),
                 }
             }
-            if let Poll::Ready(Err(error)) = connection.poll_flush(context) {
+            let flushed = connection.poll_flush(context);
+            let is_flushed = flushed.is_ready();
+            if let Poll::Ready(Err(error)) = flushed {
                 connection.output.clear();
                 (connection.written, is_open) = (0, false);
                 failure.get_or_insert(error);
             }
             let calls = running.len() + connection.output.len();
-            if !is_open && calls == 0 {
+            if !is_open && calls == 0 && is_flushed {
                 return Poll::Ready(failure.take().map_or(Ok(()), Err));
             }
             if !is_open || is_drained || calls >= MAX_CALLS {
@@ -228,7 +230,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 self.written = rest;
             }
         }
-        Poll::Ready(Ok(()))
+        Pin::new(&mut self.stream).poll_flush(context)
     }
 }
 

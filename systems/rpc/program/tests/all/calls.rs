@@ -195,3 +195,25 @@ async fn tasks_answer_a_pipeline_that_is_longer_than_their_window() {
     xids.sort();
     assert_eq!(xids, Vec::from_iter(0..100));
 }
+
+#[tokio::test]
+async fn a_reply_leaves_a_stream_that_buffers_it() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter, duplex};
+
+    let ((mut client, server), payload) = (duplex(64), Bytes::from(vec![5; 1_000]));
+    let arguments = counter::ECHO.reply(&payload).unwrap();
+    let call = Call { program: 7, ..Call::open(1) }.encode(&arguments).unwrap().to_vec();
+    let echo = async |_: &rpc_runtime::Caller, arguments| {
+        counter::ECHO.reply(&counter::ECHO.arguments(arguments)?)
+    };
+    let serving = tasks::serve_stream(2_000, BufWriter::new(server), loopback(), &[(7, 1)], echo);
+    let calling = async {
+        client.write_all(&[&rpc::record::mark(call.len())[..], &call].concat()).await.unwrap();
+        client.shutdown().await.unwrap();
+        let mut record = Vec::new();
+        client.read_to_end(&mut record).await.map(|_| record).unwrap()
+    };
+    let (served, record) = tokio::join!(serving, calling);
+    served.unwrap();
+    assert!(record.ends_with(&arguments.to_vec()), "Only {} bytes have left.", record.len());
+}
