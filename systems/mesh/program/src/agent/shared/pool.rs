@@ -19,6 +19,9 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(8);
 /// The ID that a node of the store gives if it knows no leader.
 const NO_LEADER: u64 = 0;
 
+/// Stands for a leader whose address is unknown. An empty text would tell probes that none leads.
+const UNKNOWN_ADDRESS: &str = "0.0.0.0:0";
+
 /// The nodes of the store, and the one in use.
 pub struct Pool {
     pub layout: Layout,
@@ -106,15 +109,14 @@ impl Pool {
     }
 
     /// Returns the client address of the leader that a node knows. If the store's user may not ask
-    /// for it, the node stands in for the leader, once it has reached a quorum.
+    /// for it, a read from a quorum still shows that there is one.
     async fn try_leader(&self, link: &Link) -> Result<Option<String>, Failure> {
-        let connected = link.address();
         let (members, leader) = match try_members(link).await {
             Ok((_, NO_LEADER)) => return Ok(None),
             Err(why) if is_denial(&why.to_string()) => {
                 let request = pb::MemberListRequest { linearizable: true };
                 link.call(&request, TIMEOUT).await?;
-                return Ok(Some(connected.into()));
+                return Ok(Some(UNKNOWN_ADDRESS.into()));
             }
             found => found?,
         };
@@ -122,7 +124,7 @@ impl Pool {
         let addresses = urls.filter_map(|url| url.rsplit("://").next());
         let best = addresses.max_by_key(|address| self.client.has_node(address));
         // A leader that has just started has not published its URLs.
-        Ok(Some(best.unwrap_or(connected).into()))
+        Ok(Some(best.unwrap_or(UNKNOWN_ADDRESS).into()))
     }
 
     async fn try_call(&self, link: &Link, call: Call, is_long: bool) -> Result<Answer, String> {
@@ -188,21 +190,55 @@ pub fn is_denial(why: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
+    use std::net::{SocketAddr, TcpListener};
+
+    use hyper::{HeaderMap, Response};
 
     use super::*;
 
-    #[tokio::test]
-    async fn the_search_for_a_leader_does_not_wait_for_every_silent_node() {
-        let silent = [(); 5].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    fn pool_of(nodes: impl Iterator<Item = SocketAddr>) -> Pool {
         let store = Store {
-            nodes: silent.iter().map(|node| node.local_addr().unwrap().to_string()).collect(),
+            nodes: nodes.map(|node| node.to_string()).collect(),
             access: Default::default(),
             root: "/mesh/".into(),
             progress: Default::default(),
             max_silence: TIMEOUT,
         };
-        let pool = Pool::new(&store, 0);
+        Pool::new(&store, 0)
+    }
+
+    /// Serves one connection as a node that shows its status only to root.
+    async fn deny_status(listener: tokio::net::TcpListener) {
+        let (socket, _) = listener.accept().await.unwrap();
+        let mut connection = h2::server::handshake(socket).await.unwrap();
+        while let Some(Ok((request, mut respond))) = connection.accept().await {
+            let head = Response::builder().header("content-type", "application/grpc");
+            let mut body = respond.send_response(head.body(()).unwrap(), false).unwrap();
+            let mut trailers = HeaderMap::new();
+            if request.uri().path().ends_with("/Status") {
+                trailers.insert("grpc-status", 7.into());
+                trailers.insert("grpc-message", "etcdserver: permission denied".parse().unwrap());
+            } else {
+                body.send_data(grpc::prefix::prepend(&[]).into(), false).unwrap();
+                trailers.insert("grpc-status", 0.into());
+            }
+            body.send_trailers(trailers).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn a_node_that_hides_its_status_is_not_named_as_the_leader() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let pool = pool_of(listener.local_addr().into_iter());
+        tokio::spawn(deny_status(listener));
+        pool.find_leader().await;
+        assert_eq!(pool.leader(), "0.0.0.0:0");
+    }
+
+    #[tokio::test]
+    async fn the_search_for_a_leader_does_not_wait_for_every_silent_node() {
+        let silent = [(); 5].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let pool = pool_of(silent.iter().map(|node| node.local_addr().unwrap()));
         *lock(&pool.leader) = Some("an earlier leader".into());
         pool.find_leader().await;
         assert_eq!(pool.leader(), "");
