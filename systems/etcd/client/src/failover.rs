@@ -81,7 +81,7 @@ impl Client {
     /// must then be safe to repeat. The first node that answers becomes current.
     ///
     /// # Errors
-    /// A refusal is one that every node would give. Any other failure names each node that was tried.
+    /// A refusal is one that every node would give. Any other failure names the nodes it tried.
     pub async fn hedge<R: Request>(
         &self,
         request: &R,

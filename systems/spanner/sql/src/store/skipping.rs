@@ -8,8 +8,8 @@
 //!
 //! A writer is always checked if its application has asked for SERIALIZABLE. One that merely has
 //! the node's default level would run at READ COMMITTED in PostgreSQL, and may not retry. It is
-//! checked if it goes on to use other rows of a scanned table, or writes any other row after a query
-//! has run out. Otherwise new rows count as skipped for it, or every producer would abort the
+//! checked if it goes on to use other rows of a scanned table, or writes any other row after a
+//! query has run out. Otherwise new rows count as skipped for it, or every producer would abort the
 //! workers of a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
