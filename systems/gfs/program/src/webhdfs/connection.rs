@@ -173,30 +173,10 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Impatient<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.watch(context, S::poll_flush)
+        Pin::new(&mut self.stream).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.watch(context, S::poll_shutdown)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::{AsyncWriteExt, BufWriter, duplex};
-
-    use super::*;
-
-    #[tokio::test]
-    async fn the_buffered_end_of_a_response_waits_no_longer_than_its_beginning() {
-        let (near, _silent) = duplex(1);
-        let mut stream = Impatient { stream: BufWriter::new(near), stall: None, revocation: None };
-        stream.write_all(b"the end").await.unwrap();
-        let mut stall = Box::pin(sleep(Duration::ZERO));
-        stall.as_mut().await;
-        stream.stall = Some(stall);
-        for result in [stream.flush().now_or_never(), stream.shutdown().now_or_never()] {
-            assert_eq!(result.unwrap().unwrap_err().kind(), io::ErrorKind::TimedOut);
-        }
+        Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }
