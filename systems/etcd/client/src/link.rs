@@ -41,7 +41,7 @@ methods! {
     Maintenance.Status(StatusRequest) -> StatusResponse;
 }
 
-/// One connection to a node. If it cannot be opened, all calls fail for that reason.
+/// One connection to a node. If the node refuses it, all calls fail for that reason.
 pub struct Link {
     address: String,
     access: Access,

@@ -115,7 +115,7 @@ impl ModelMap {
             Request::RangeStarts(_) => {
                 self.replies.insert((now, id), (node, Ok(Response::RangeStarts(Vec::new()))));
             }
-            // The model has none of these features, like a node of an earlier version.
+            // The model has none of these calls, and its clients cause none.
             Request::HasFeed
             | Request::Mark
             | Request::Unlock(..)

@@ -45,7 +45,7 @@ impl Operator {
             let is_streamed = is_streamed(&self.inputs[0].plan);
             context.transaction.note_skipping_scan(table.table.oid, is_streamed);
             context.transaction.note_candidates(&row_keys(table, &rows));
-            if context.has_chosen_isolation() {
+            if context.chose_serializable {
                 context.transaction.note_chosen_level();
             }
             skips = true;

@@ -12,7 +12,7 @@ use crate::Database;
 use crate::activity::Survey;
 use crate::bind::Variables;
 use crate::catalog::Namespace;
-use crate::settings::{Settings, Source, is_identity};
+use crate::settings::{Settings, is_identity};
 use crate::store::Transaction;
 
 /// The names and values of the settings that BEGIN can give.
@@ -32,8 +32,8 @@ pub struct SessionState {
     pub is_read_only: bool,
     /// Whether the transaction would be read-only even if it did not read the past.
     pub chose_read_only: bool,
-    /// Whether a statement has named the level of the transaction.
-    pub chose_isolation: bool,
+    /// Whether the application has asked for SERIALIZABLE, and not merely got the node's default.
+    pub chose_serializable: bool,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// The nodes that the running definition must respect.
@@ -76,7 +76,7 @@ impl SessionState {
             statement_start: 0,
             is_read_only: false,
             chose_read_only: false,
-            chose_isolation: false,
+            chose_serializable: false,
             is_single: false,
             old_nodes: OldNodes::None,
             advisory: Advisory::default(),
@@ -150,12 +150,6 @@ impl SessionState {
             fail!(UNSUPPORTED, "a function cannot change \"{name}\": use SET");
         }
         self.set(name, value, is_local)
-    }
-
-    /// Returns whether the application has named the transaction's level, rather than the node.
-    pub fn has_chosen_isolation(&self) -> bool {
-        self.chose_isolation
-            || self.settings.source("default_transaction_isolation") > Source::Server
     }
 
     /// Returns the settings that are the modes of the transaction.

@@ -65,7 +65,7 @@ impl Session {
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
             context.chose_read_only = context.is_read_only;
-            context.chose_isolation = false;
+            context.chose_serializable = context.settings.chooses_serializable();
             context.failed_modes = None;
             self.block = Block::Fresh;
             if let Some(time) = self.time_of_settings() {
@@ -278,6 +278,7 @@ impl Session {
             fail!(NO_TRANSACTION, "AND CHAIN can only be used in transaction blocks");
         }
         let modes = self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
+        let chose_serializable = self.context.chose_serializable;
         let tag =
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
         self.open(&portal.prepared)?;
@@ -290,6 +291,7 @@ impl Session {
                 self.set(name, Some(&value), true)?;
             }
         }
+        self.context.chose_serializable = chose_serializable;
         Ok(tag)
     }
 
@@ -475,7 +477,9 @@ impl Session {
             ("transaction_isolation", value) => {
                 let default = self.context.state.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
-                self.context.state.chose_isolation |= value.is_some();
+                if value.is_some() && isolation == Isolation::Serializable {
+                    self.context.state.chose_serializable = true;
+                }
                 let is_late = has_begun || !self.savepoints.is_empty();
                 // This changes nothing under PostgreSQL's default, and ours keeps its promises.
                 let is_met = isolation == Isolation::ReadCommitted

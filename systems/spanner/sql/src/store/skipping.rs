@@ -7,7 +7,7 @@
 //! neither with each other nor with the producers at its end.
 //!
 //! A writer is always checked if its application has asked for SERIALIZABLE. One that merely has
-//! the node's default level would run at READ COMMITTED in PostgreSQL, and may not retry. It is
+//! the node's default level would run at READ COMMITTED in PostgreSQL, and might not retry. It is
 //! checked if it goes on to use other rows of a scanned table, or writes any other row after a
 //! query has run out. Otherwise new rows count as skipped for it, or every producer would abort the
 //! workers of a queue.
@@ -51,6 +51,8 @@ pub(super) struct SkippingReads {
     has_other_reads: bool,
     /// Whether the application has asked for this level.
     is_level_chosen: bool,
+    /// Whether the session's last check has failed, so that each scan is locked at once.
+    is_retry: bool,
 }
 
 impl SkippingReads {
@@ -184,8 +186,8 @@ impl Transaction {
             return Ok(());
         }
         self.skipping.is_exhausted |= is_exhausted;
-        let has_failed = self.signal.has_missed_row.swap(false, Relaxed);
-        if has_failed || is_exhausted && self.locks_until.is_some() {
+        self.skipping.is_retry |= self.signal.has_missed_row.swap(false, Relaxed);
+        if self.skipping.is_retry || is_exhausted && self.locks_until.is_some() {
             Box::pin(self.lock_skipping_reads()).await?;
         }
         Ok(())

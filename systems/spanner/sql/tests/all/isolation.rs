@@ -126,6 +126,11 @@ fn workers_that_miss_each_others_rows_both_commit_only_if_they_have_named_no_lev
         ("", "begin; set transaction isolation level serializable", "ERROR:  40001"),
         ("begin isolation level serializable; commit", "begin", "COMMIT"),
         ("set default_transaction_isolation = serializable", "begin", "ERROR:  40001"),
+        ("set default_transaction_isolation = serializable", "begin; reset all", "ERROR:  40001"),
+        ("", "begin; set default_transaction_isolation = 'read committed'", "COMMIT"),
+        ("", "begin; savepoint s; set transaction isolation level read committed", "COMMIT"),
+        ("", "begin; commit and chain", "COMMIT"),
+        ("", "begin isolation level serializable; rollback and chain", "ERROR:  40001"),
     ] {
         let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
         for (worker, v) in [(&mut a, 1), (&mut b, 2)] {
@@ -140,6 +145,25 @@ fn workers_that_miss_each_others_rows_both_commit_only_if_they_have_named_no_lev
         assert_eq!(run(&mut a, "commit"), "COMMIT");
         assert_eq!(run(&mut b, "commit"), outcome, "{setting}; {begin}");
     }
+}
+
+#[test]
+fn a_worker_that_has_missed_a_row_locks_every_scan_of_its_retry_at_once() {
+    let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
+    run(&mut a, "create table u (k int primary key); insert into u values (5)");
+    run(&mut b, "table u");
+    let mut calls = Vec::new();
+    for (row, outcome) in [(4, "ERROR:  40001"), (9, "COMMIT")] {
+        run(&mut b, "begin isolation level serializable");
+        run(&mut b, "select from t order by k limit 1 for update skip locked");
+        let before = map.inner.calls.load(SeqCst);
+        run(&mut b, "select from u order by k limit 1 for update skip locked");
+        calls.push(map.inner.calls.load(SeqCst) - before);
+        run(&mut a, &format!("insert into u values ({row})"));
+        run(&mut b, "update t set v = 0 where k = 1");
+        assert_eq!(run(&mut b, "commit"), outcome);
+    }
+    assert!(calls[1] > calls[0], "{calls:?}");
 }
 
 #[test]
