@@ -13,7 +13,7 @@ use bytes::Bytes;
 use groups::Machine;
 use lsm::drive::Mount;
 use lsm::table::Cache;
-use lsm::tree::{FileId, Pins, Position, Reader};
+use lsm::tree::{FileId, Flush, Flushed, Pins, Position, Reader};
 use model::{NodeId, Out};
 use served::Work as _;
 use spanner_keys::Timestamp;
@@ -168,6 +168,21 @@ impl Drive {
         (versions, range.staged.values().map(|it| self.staged_changes(it)).collect())
     }
 
+    /// Returns a replica whose contents a finished flush would change. Clients soon overwrite such
+    /// damage, so their reads rarely show it.
+    fn changed_replica(&self, node: &Node, flush: &Flush, flushed: &Flushed) -> Option<RangeId> {
+        let purged = flush.whole_retention().map_or(&[][..], |it| &it.deletions);
+        let changed = node.replicas().find(|(_, _, range)| {
+            if range.versions.sealed().is_none_or(|(_, seal, _)| seal != flush.id()) {
+                return false;
+            }
+            let mut after = Range::clone(range);
+            after.finish_flush(flushed, purged);
+            self.contents(&after) != self.contents(range)
+        });
+        changed.map(|(id, ..)| id)
+    }
+
     /// Returns the staged writes of a commit that are not applied yet.
     pub(super) fn staged_changes(&self, staged: &Staged) -> Vec<Change> {
         staged.read(usize::MAX, &self.view()).expect("A replica has all its files.").changes
@@ -268,6 +283,13 @@ impl Server {
             let content = files.get(&name).cloned();
             self.drive.recover(name.clone(), content.clone());
             out.save(Record::File(name, content));
+        }
+        if let (Job::Flush(flush), Some(Outcome::Flushed(flushed, _))) = (&work.job, &work.outcome)
+            && let Some(node) = &self.node
+            && let Some(id) = self.drive.changed_replica(node, flush, flushed)
+        {
+            let text = format!("A flush at {} changes what reads of {id} find.", node.local.me);
+            out.indicate(Response::Misstates(text));
         }
         let next = self.drive.jobs.iter().find(|(_, other)| other.is_ordered());
         if let Some((next, _)) = next
