@@ -200,7 +200,7 @@ impl Exhibit for Server {
             ("unknown-as-aborted", 40),
             ("no-wounds", 10),
             ("torn-reads", 100),
-            ("drops-removals", 150),
+            ("drops-removals", 400),
             ("removes-files-early", 5),
             ("removes-sent-files", 150),
         ],
