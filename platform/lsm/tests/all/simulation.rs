@@ -48,7 +48,7 @@ struct Replica {
     rows: BTreeMap<u8, Vec<u8>>,
 }
 
-/// The events since the last start that bear on the next flush.
+/// The events since the last start that affect the next flush.
 #[derive(Default)]
 struct History {
     now: u64,
@@ -225,7 +225,7 @@ impl Owner {
         self.engine.fetch(fetch).push(Lookup(tree, key, pins));
     }
 
-    /// Lets the files of a tree vanish or stay for ever, or lets any file rot.
+    /// Makes the files of a tree missing or impossible to remove, or corrupts any file.
     fn break_files(&mut self, tree: usize) {
         let files = self.replicas[tree].tree.files().iter().map(File::id);
         match self.random.below(4) {

@@ -8,7 +8,7 @@ use crate::range::Scanner;
 use crate::routes::Routes;
 use crate::settings::{Settings, Ticks};
 
-/// What all roles of a node read.
+/// The state that all roles of a node read.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Local {
     pub me: NodeId,
@@ -24,7 +24,7 @@ pub struct Local {
     pub may_stage: bool,
 }
 
-/// What a node has done since its start.
+/// The counts of a node's work since its start.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Counts {
     /// The transactions of its clients that have committed.

@@ -13,7 +13,7 @@ const MAX_INTERNED_COLUMNS: usize = 1 << 20;
 #[derive(PartialEq, Eq, Hash, Debug)]
 pub struct Columns(pub &'static [(&'static str, Type)], pub Option<Identity>);
 
-/// What a composite type of a user has besides its columns.
+/// The properties of a user-defined composite type, besides its columns.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Identity {
     /// Its OID. The type of its arrays has the next one.
@@ -29,7 +29,7 @@ pub struct Identity {
 pub struct Shape {
     /// The name and the type of each field.
     pub columns: Vec<(String, Type)>,
-    /// Where the fields come from.
+    /// The source of the fields.
     pub origin: Origin,
 }
 
