@@ -35,13 +35,17 @@ impl Dialer<'_> {
     /// Returns a connection on which this hello and this question can follow.
     pub fn open(&self, hello: &Hello, question: &[u8]) -> io::Result<Box<dyn Channel>> {
         let mut channel = self.connect()?;
+        // Certificates that the nodes have made themselves identify nobody.
+        let has_certificates = self.tls.is_some_and(Credentials::requires_certificates);
+        let is_sealed = self.access.is_sealed() && !has_certificates;
         let keys = self.access.keys();
-        if keys.is_empty() {
+        if keys.is_empty() && is_sealed {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, proof::NO_SECRET));
+        } else if keys.is_empty() {
             return Ok(channel);
         }
         let caller = Caller::new(keys, proof::digest(hello, question), proof::random());
-        let is_required =
-            self.access.requires_token() || (self.access.is_sealed() && self.tls.is_none());
+        let is_required = self.access.requires_token() || is_sealed;
         match prove(&mut channel, caller) {
             Ok(is_proven) if is_proven || !is_required => Ok(channel),
             Ok(_) => {

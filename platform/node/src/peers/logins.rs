@@ -12,10 +12,6 @@
 //! Workers prove nothing: a node has no lasting connection to them, on which it could learn what
 //! they can do.
 
-use std::fs::File;
-use std::io;
-use std::path::Path;
-
 use model::NodeId;
 
 use super::Peers;
@@ -24,7 +20,7 @@ use super::format::CloseReason;
 use super::inbound::InboundConnection;
 use super::outbound::PeerSecret;
 use super::proof::NO_SECRET;
-use crate::private;
+use crate::{atomic_file, private};
 
 /// The state of the logins at the last look.
 #[derive(Debug, Default)]
@@ -33,6 +29,17 @@ pub(super) struct LoginState {
     /// The member for whose sake the port was open.
     open_for: Option<NodeId>,
     is_sealed: bool,
+    mark: Mark,
+}
+
+/// The state of the file that keeps the seal over a restart.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Mark {
+    #[default]
+    Missing,
+    /// The node has logged that it cannot create it.
+    Failing,
+    Saved,
 }
 
 impl LoginState {
@@ -41,6 +48,7 @@ impl LoginState {
             secret: access.login_fingerprint(),
             open_for: None,
             is_sealed: access.is_sealed(),
+            mark: if access.is_sealed() { Mark::Saved } else { Mark::Missing },
         }
     }
 }
@@ -70,6 +78,7 @@ impl Peers {
             return;
         }
         self.seal_if_proven();
+        self.save_seal();
         let open_for = self.member_without_secret();
         if std::mem::replace(&mut self.logins.open_for, open_for) != open_for {
             log_change(open_for);
@@ -107,21 +116,34 @@ impl Peers {
     }
 
     fn seal_if_proven(&mut self) {
-        let Some(mark) = &self.access.login_mark else { return };
         let has_proven = |peer: NodeId| {
             let mut own = self.outbound.iter().filter(|it| it.peer == peer);
             own.any(|it| it.is_connected() && it.secret == PeerSecret::Same)
         };
         let are_all_proven = self.routes.iter().all(|(peer, _)| has_proven(*peer));
-        if self.logins.is_sealed || self.routes.is_empty() || !are_all_proven {
+        let may_seal = self.access.login_mark.is_some() && !self.routes.is_empty();
+        if self.logins.is_sealed || !may_seal || !are_all_proven {
             return;
-        }
-        if let Err(error) = create_durably(mark) {
-            tracing::warn!(event = "peer-port", "cannot create {}: {error}", mark.display());
         }
         self.logins.is_sealed = true;
         let is_sealed = self.is_sealed();
         self.outbound.iter_mut().for_each(|it| it.requires_logins = is_sealed && it.proves_logins);
+    }
+
+    /// Creates the mark: one sync in the life of a data folder. The next look repeats a failure.
+    fn save_seal(&mut self) {
+        let Some(mark) = &self.access.login_mark else { return };
+        if !self.logins.is_sealed || self.logins.mark == Mark::Saved {
+            return;
+        }
+        match private::create(mark).and_then(|_| atomic_file::sync_name(mark)) {
+            Ok(()) => self.logins.mark = Mark::Saved,
+            Err(error) if self.logins.mark == Mark::Missing => {
+                tracing::warn!(event = "peer-port", "cannot create {}: {error}", mark.display());
+                self.logins.mark = Mark::Failing;
+            }
+            Err(_) => {}
+        }
     }
 
     fn relies_on_logins(&self) -> bool {
@@ -150,11 +172,6 @@ impl Peers {
             }
         }
     }
-}
-
-fn create_durably(file: &Path) -> io::Result<()> {
-    private::create(file)?;
-    file.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
 }
 
 fn log_change(open_for: Option<NodeId>) {

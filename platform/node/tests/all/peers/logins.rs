@@ -1,7 +1,8 @@
 //! Members that have no token, and prove the secret of their logins instead.
 
-use std::io::{Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::net::TcpListener;
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -127,7 +128,7 @@ fn a_member_of_an_earlier_release_is_admitted_until_it_is_upgraded() {
 }
 
 #[test]
-fn nobody_at_the_address_of_a_stopped_member_opens_a_sealed_port() {
+fn a_sealed_node_refuses_a_stranger_at_the_address_of_a_stopped_member() {
     let folder = tempfile::tempdir().unwrap();
     let mark = folder.path().join("mark");
     let mut sealing = with_password("old");
@@ -155,6 +156,61 @@ fn nobody_at_the_address_of_a_stopped_member_opens_a_sealed_port() {
     cluster.stop(1);
     start(&mut cluster, 1, with_password("new"));
     talk(&mut cluster);
+}
+
+#[test]
+fn a_mark_that_cannot_be_created_at_first_is_created_later() {
+    let folder = tempfile::tempdir().unwrap();
+    let mark = folder.path().join("missing/mark");
+    let mut sealing = with_password("key");
+    sealing.login_mark = Some(mark.clone());
+    let mut cluster = TestCluster::new(2);
+    start(&mut cluster, 0, sealing);
+    start(&mut cluster, 1, with_password("key"));
+    stay_connected(&mut cluster);
+    // The seal holds meanwhile.
+    cluster.stop(1);
+    start(&mut cluster, 1, Access::default());
+    cluster.until("the stranger was called often", |it| it.node(1).counters().rejected >= 3);
+    assert!(!admits_unproven(&mut cluster, 1));
+    fs::create_dir(folder.path().join("missing")).unwrap();
+    cluster.until("the port is sealed", |_| mark.exists());
+}
+
+#[test]
+fn a_sealed_node_takes_answers_only_from_holders_of_the_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = TlsFiles::self_signed(folder.path(), vec!["127.0.0.1".into()]).unwrap();
+    let mut sealed = with_password("key");
+    sealed.login_mark = Some(folder.path().join("mark"));
+    fs::write(folder.path().join("mark"), "").unwrap();
+    for (has_tls, password) in [(false, "key"), (false, "guess"), (true, "key"), (true, "guess")] {
+        let tls = has_tls.then(|| Arc::new(Credentials::load(files.clone()).unwrap()));
+        let mut cluster = TestCluster::new(1);
+        start(&mut cluster, 0, with_password(password));
+        if let Some(tls) = &tls {
+            cluster.node(0).use_tls(tls.clone());
+        }
+        let address = Address::from(cluster.addresses[0]);
+        let ask = || sealed.ask(&address, tls.as_deref(), Engine::default(), b"?", TIMEOUT);
+        let answer = thread::scope(|scope| {
+            let asker = scope.spawn(ask);
+            cluster.until("the question is settled", |cluster| {
+                cluster.node(0).take_questions().for_each(|question| question.answer(b"!"));
+                asker.is_finished()
+            });
+            asker.join().unwrap().map_err(|error| error.kind())
+        });
+        let expected = match password {
+            "key" => Ok(b"!".to_vec()),
+            _ => Err(ErrorKind::PermissionDenied),
+        };
+        assert_eq!(answer, expected, "TLS: {has_tls}");
+        let mut keyless = sealed.clone();
+        keyless.login_secret = None;
+        let answer = keyless.ask(&address, tls.as_deref(), Engine::default(), b"?", TIMEOUT);
+        assert_eq!(answer.map_err(|error| error.kind()), Err(ErrorKind::PermissionDenied));
+    }
 }
 
 #[test]
