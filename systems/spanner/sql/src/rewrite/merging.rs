@@ -123,8 +123,7 @@ fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
     // A volatile predicate would run for each row of the enclosing join, and one without a column
     // after the predicates that it may guard.
     let is_volatile = inner.has_volatile_call || has_volatile_predicate(&inner.from.tree);
-    let has_guard = predicates_of(&inner.from.tree).iter().any(|it| it.columns().is_empty());
-    if (is_volatile || has_guard) && enclosing.tables > 1 {
+    if (is_volatile || has_guard(&inner.from.tree)) && enclosing.tables > 1 {
         return false;
     }
     if !has_lock && !is_harmless(inner, item.columns.start, enclosing) {
@@ -141,7 +140,11 @@ fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
         inner.from.tree.with_nested().iter().flat_map(|it| &it.items).any(is_outer_join);
     let is_flat = !has_outer_join && !enclosing.has_volatile_predicate;
     let mut exprs = exprs_of(&mut inner.from.tree).into_iter().chain(&mut inner.outputs);
-    has_lock && has_only_tables && is_flat && !exprs.any(|it| has_subquery(it))
+    let grows_too_much = |it: &Expr| growth > 1 && growth * size(it) > MAX_OUTPUT_SIZE;
+    has_lock
+        && has_only_tables
+        && is_flat
+        && !exprs.any(|it| has_subquery(it) || grows_too_much(it))
 }
 
 /// Returns whether a merge runs no subquery more often, and nothing that may fail before the
@@ -178,6 +181,11 @@ impl Enclosing {
 fn leaves(tree: &JoinTree) -> Vec<&Source> {
     let sources = tree.with_nested().into_iter().flat_map(|it| &it.items).map(|it| &it.source);
     sources.filter(|it| matches!(it, Source::Table(_) | Source::Query(_))).collect()
+}
+
+/// Returns whether a tree has a predicate that reads no column.
+pub(super) fn has_guard(tree: &JoinTree) -> bool {
+    predicates_of(tree).iter().any(|it| it.columns().is_empty())
 }
 
 fn predicates_of(tree: &JoinTree) -> Vec<&Expr> {

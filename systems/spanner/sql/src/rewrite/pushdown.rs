@@ -3,6 +3,7 @@
 use spanner_syntax::ast::SetOperator;
 use spanner_values::Expr;
 
+use super::merging::has_guard;
 use crate::logical::predicates::{
     has_row_subquery, implied_predicate, is_within, may_fail, reads_outer,
 };
@@ -32,9 +33,13 @@ pub fn push_predicates(tree: &mut JoinTree) {
             && select.is_plain()
             && select.distinct.is_none()
         {
+            // A join tests a predicate without a column after those that it may guard.
+            let is_guarded = has_guard(&select.from.tree);
             let output = |column: usize| &select.outputs[column - item.columns.start];
             let is_bare = |column: usize| matches!(output(column), Expr::Column(_));
-            let is_movable = |it: &mut Expr| it.columns().into_iter().all(is_bare);
+            let is_movable = |it: &mut Expr| {
+                it.columns().into_iter().all(is_bare) && !(is_guarded && may_fail(it))
+            };
             for mut predicate in item.predicates.extract_if(.., is_movable) {
                 predicate.substitute(&|column| output(column).clone());
                 select.from.tree.predicates.push(predicate);

@@ -37,11 +37,6 @@ impl Computed {
         self.keys.contains(key)
     }
 
-    /// Returns whether a change in WITH has run, whose writes the other parts must not see.
-    pub fn has_parts(&self) -> bool {
-        !self.parts.is_empty()
-    }
-
     fn note_keys(&mut self, writer: &Writer) {
         let rows = writer.batches.values().flat_map(|it| &it.rows);
         self.keys.extend(rows.flat_map(|it| &it.old).map(|(key, _)| key.clone()));

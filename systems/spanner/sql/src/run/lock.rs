@@ -50,8 +50,7 @@ impl Operator {
             }
             skips = true;
         }
-        let may_have_written = locking.is_of_select && context.frame.view.is_some();
-        if may_have_written && !context.frame.kept.computed.has_parts() {
+        if locking.is_of_select && context.frame.view.is_some() {
             // Its own functions, or the statements after a cursor's, may have changed a row.
             for table in locking.tables.iter().filter(|it| !it.is_nullable) {
                 let written = context.written_since_start(&row_keys(table, &rows)).await?;
@@ -221,14 +220,12 @@ impl Context {
         let keeps_versions = self.transaction.is_repeatable() && !table.lock.is_current;
         let mut kept = Vec::with_capacity(rows.len());
         let mut changed = Vec::new();
-        let mut hidden = Vec::new();
-        if locking.is_of_select && self.frame.kept.computed.has_parts() {
-            hidden = self.written_since_start(&keys).await?;
-        }
-        let mut hidden = hidden.into_iter();
         for ((row, key), outcome) in rows.into_iter().zip(keys).zip(outcomes) {
             match outcome {
-                _ if hidden.next() == Some(true) => kept.push(row),
+                // A query does not see a change in WITH beside it.
+                _ if locking.is_of_select && self.frame.kept.computed.has_changed(&key) => {
+                    kept.push(row);
+                }
                 Locked::Busy if table.lock.wait == LockWait::SkipLocked => {}
                 Locked::Busy => return Err(row_is_locked(&table.table.name)),
                 Locked::Found(None) => changed.push(key),
@@ -307,12 +304,18 @@ impl Context {
         Ok(())
     }
 
-    /// Returns for each row whether the transaction has changed it since the statement has begun.
+    /// Returns for each row whether the transaction has changed it since the statement has begun,
+    /// other than by a change in WITH.
     async fn written_since_start(&mut self, keys: &[Bytes]) -> Result<Vec<bool>> {
         let Some(start) = self.frame.view else { return Ok(vec![false; keys.len()]) };
         let found = self.transaction.find_spilled(keys).await?;
-        let writes = keys.iter().map(|key| self.transaction.buffer.get(key, &found));
-        Ok(writes.map(|write| write.is_some_and(|it| it.is_written_since(start))).collect())
+        let is_written = |key| {
+            self.transaction.buffer.get(key, &found).is_some_and(|it| it.is_written_since(start))
+        };
+        Ok(keys
+            .iter()
+            .map(|key| is_written(key) && !self.frame.kept.computed.has_changed(key))
+            .collect())
     }
 
     /// Returns the error that makes the statement begin again, or fails it if it cannot.

@@ -464,6 +464,19 @@ fn a_locking_query_of_with_does_not_see_a_change_beside_it() {
 }
 
 #[test]
+fn nested_lateral_subqueries_do_not_multiply_a_condition() {
+    let (_, mut a, _) = two_nodes();
+    let mut query = String::from("select 1 from t where t.k = a6.k");
+    for level in (1..=6).rev() {
+        let sum = vec![format!("a{}.k", level - 1); 40].join(" + ");
+        query =
+            format!("select 1 from (select {sum} k from t) a{level}, lateral ({query}) z{level}");
+    }
+    let query = format!("select 1 from (select k from t where k < 0) a0, lateral ({query}) z");
+    assert_eq!(run(&mut a, &format!("{query} for update")), run(&mut a, &query));
+}
+
+#[test]
 fn a_lock_through_a_view_or_a_subquery_takes_only_the_returned_rows() {
     for source in [
         "(select * from t) z",
