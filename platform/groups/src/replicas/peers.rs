@@ -6,6 +6,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use model::order::Order;
 use model::{NodeId, Out};
@@ -37,14 +38,31 @@ pub(crate) struct Peer {
     /// The version of this node's roster that it has.
     known: (u32, u64),
     /// The bytes that were sent to it, those in the last probe, and those in the last echo.
-    sent: u64,
+    pub sent: u64,
     probed: u64,
     echoed: u64,
+    /// The entries in the large messages that it has not echoed, for each group.
+    appends: BTreeMap<GroupId, Appends>,
+}
+
+/// Consecutive entries of one leader that are in flight.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Appends {
+    term: u64,
+    slots: Range<u64>,
+    /// The end of their last message among the large ones.
+    end: u64,
 }
 
 impl Peer {
     pub fn echo(&mut self, bytes: u64) {
         self.echoed = self.echoed.max(bytes.min(self.sent));
+        self.appends.retain(|_, it| it.end > self.echoed);
+    }
+
+    /// Returns whether the large messages up to an end have arrived, or are lost.
+    pub fn has_passed(&self, end: u64) -> bool {
+        self.echoed >= end
     }
 }
 
@@ -103,6 +121,33 @@ impl<M: Machine> Groups<M> {
         true
     }
 
+    /// Does the same for entries, unless they are still in flight. Raft repeats entries after a
+    /// fixed time, and the repetitions would fill a narrow link.
+    pub(crate) fn admit_entries<P: Parent<M>>(
+        &mut self,
+        (id, to): (GroupId, NodeId),
+        term: u64,
+        mut slots: Range<u64>,
+        bytes: usize,
+        out: &mut Out<P>,
+    ) -> bool {
+        let Some(peer) = self.peers.get(&to) else { return true };
+        let before = peer.sent;
+        if let Some(earlier) = peer.appends.get(&id).filter(|it| it.term == term) {
+            if earlier.slots.start <= slots.start && slots.end <= earlier.slots.end {
+                return false;
+            }
+            if earlier.slots.end == slots.start {
+                slots.start = earlier.slots.start;
+            }
+        }
+        let is_admitted = self.admit(to, bytes, out);
+        if let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.sent > before) {
+            peer.appends.insert(id, Appends { term, slots, end: peer.sent });
+        }
+        is_admitted
+    }
+
     pub(crate) fn note_contact(&mut self, from: NodeId) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.heard = self.now;
@@ -120,7 +165,8 @@ impl<M: Machine> Groups<M> {
         let Some(peer) = self.peers.get_mut(&from).filter(|it| it.boot <= beat.version.0) else {
             return;
         };
-        let has_restarted = core::mem::replace(&mut peer.boot, beat.version.0) < peer.boot;
+        let earlier_boot = core::mem::replace(&mut peer.boot, beat.version.0);
+        let has_restarted = earlier_boot < peer.boot;
         // A peer at a new address is heard before it hears, so it misses the first commit indexes.
         let begins_to_hear = peer.known == NO_ROSTER && beat.known != NO_ROSTER;
         peer.known = beat.known;
@@ -135,6 +181,10 @@ impl<M: Machine> Groups<M> {
                 // Harmless to forget: it promises nothing.
                 out.send(from, Message::Missing(*id).into());
             }
+        }
+        // A part may arrive before the first beat.
+        if has_restarted && earlier_boot > 0 {
+            self.end_transfers_from(from);
         }
         if has_restarted || begins_to_hear {
             self.review_all();

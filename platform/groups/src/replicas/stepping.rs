@@ -128,12 +128,15 @@ impl<M: Machine> Groups<M> {
             Effect::Send(_, raft::Message::Commit { .. }) if !group.announces_commit => {}
             Effect::Send(place, message) => {
                 let to = recipient(group, place);
-                let bytes = match &message {
-                    raft::Message::Append { entries, .. } => weight_of::<M>(entries),
-                    _ => 0,
+                let is_admitted = match &message {
+                    raft::Message::Append { term, base, entries, .. } => {
+                        let slots = base.index + 1..base.index + 1 + entries.len() as u64;
+                        self.admit_entries((id, to), *term, slots, weight_of::<M>(entries), out)
+                    }
+                    _ => true,
                 };
                 // Raft sends the entries again.
-                if self.admit(to, bytes, out) {
+                if is_admitted {
                     out.send(to, Message::Raft(id, message).into());
                 }
             }

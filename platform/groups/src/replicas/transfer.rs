@@ -2,6 +2,9 @@
 //!
 //! A state is committed, so any replica may send it. That matters after a split: a node that has
 //! skipped the split cannot vote in the new group until it has that group's state.
+//!
+//! A part without an answer may be lost, or may wait in the queue of a narrow link. The echoes of
+//! the window tell the two apart, so a part is repeated only once it has left the link.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -17,14 +20,22 @@ use crate::group::{FIRST_SLOT, seat};
 use crate::interface::{GroupId, Message, Record, StatePart, Ticks};
 use crate::machine::{Machine, Parent};
 
-/// The number of states that a node sends at a time.
+/// The number of states that a node sends to live peers at a time.
 const MAX_OUTGOING: usize = 4;
 
 /// The number of states that a node receives at a time.
 const MAX_INCOMING: usize = 4;
 
-/// The number of election timeouts without progress after which a transfer is given up.
-const MAX_SILENT_TIMEOUTS: Ticks = 4;
+/// The number of election timeouts without progress after which a transfer is given up. Until
+/// then it resumes where it was. In 10 s, a link of 1 Mbit/s carries one part of each transfer.
+const MAX_SILENT_TIMEOUTS: Ticks = 20;
+
+/// The number of election timeouts after which the transfer of a silent sender yields to another.
+const STALL_TIMEOUTS: Ticks = 4;
+
+/// The number of times that the pause between the repetitions of a part doubles. A receiver that is
+/// short of memory answers late on purpose.
+const MAX_DOUBLINGS: u32 = 3;
 
 /// The transfers from and to one node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -59,7 +70,14 @@ struct Outgoing<M: Machine> {
     /// The part in flight, and the place of the next one unless that was requested.
     part: StatePart<M::Part>,
     next: Option<Bytes>,
+    /// The tick of the last progress.
     since: Ticks,
+    /// The end of the part among the large messages to the receiver.
+    end: u64,
+    /// The tick at which the part is repeated, unless it has its answer.
+    repeat_at: Option<Ticks>,
+    /// The number of times that it was sent. Each doubles the pause.
+    sends: u32,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -104,13 +122,41 @@ impl<M: Machine> Groups<M> {
         let (now, timeout) = (self.now, self.settings.election);
         let limit = MAX_SILENT_TIMEOUTS * timeout;
         self.transfers.incoming.retain(|_, it| now - it.heard < limit);
+        // A replica applies nothing during its repair, so it must not wait for a dead sender.
+        for id in Vec::from_iter(self.stalled_transfers().filter(|id| self.repairs.contains(id))) {
+            self.transfers.incoming.remove(&id);
+        }
         self.transfers.outgoing.retain(|_, it| now - it.since < limit);
-        let late = self.transfers.outgoing.iter();
-        let late = late.filter(|(_, it)| (now - it.since).is_multiple_of(timeout.div_ceil(2)));
-        for key in Vec::from_iter(late.map(|(key, _)| *key)) {
+        let mut late = Vec::new();
+        for (key, transfer) in &mut self.transfers.outgoing {
+            let Some(repeat_at) = &mut transfer.repeat_at else { continue };
+            let Some(peer) = self.peers.get(&key.1).filter(|peer| peer.is_live) else { continue };
+            if !peer.has_passed(transfer.end) {
+                *repeat_at = now + timeout.div_ceil(2);
+            } else if now >= *repeat_at {
+                late.push(*key);
+            }
+        }
+        for key in late {
             self.send_part(key, out);
         }
         self.begin_transfers(out);
+    }
+
+    /// Iterates over the incoming states whose senders seem dead. They yield to other transfers.
+    fn stalled_transfers(&self) -> impl Iterator<Item = GroupId> {
+        let limit = STALL_TIMEOUTS * self.settings.election;
+        let stalled = self
+            .transfers
+            .incoming
+            .iter()
+            .filter(move |(_, it)| self.now - it.heard >= limit && !self.is_live(it.source.0));
+        stalled.map(|(id, _)| *id)
+    }
+
+    /// Drops the incoming states of a peer that has forgotten them.
+    pub(crate) fn end_transfers_from(&mut self, peer: NodeId) {
+        self.transfers.incoming.retain(|_, it| it.source.0 != peer);
     }
 
     /// Handles the answer to a part.
@@ -128,6 +174,7 @@ impl<M: Machine> Groups<M> {
             Some(parts) if parts == it.part.index + 1 => {
                 let Some(place) = it.next.take() else { return };
                 it.since = self.now;
+                it.repeat_at = None;
                 if let Some(part) = it.machine.part_for_peer(&place, self.settings.part_bytes) {
                     return self.send_next_part((id, to), part, out);
                 }
@@ -173,6 +220,7 @@ impl<M: Machine> Groups<M> {
         transfer.part.is_last = next.is_none();
         transfer.next = next;
         transfer.since = self.now;
+        transfer.sends = 0;
         self.send_part(key, out);
     }
 
@@ -228,13 +276,16 @@ impl<M: Machine> Groups<M> {
         out: &mut Out<P>,
     ) -> Option<usize> {
         let (id, source, now) = (part.group, (from, part.base.position.index), self.now);
+        if part.index == 0 {
+            for stalled in Vec::from_iter(self.stalled_transfers()) {
+                self.transfers.incoming.remove(&stalled);
+            }
+        }
         match self.transfers.incoming.get(&id) {
             Some(it) if it.source == source && part.index < it.parts => return Some(it.parts),
             Some(it) if it.source == source && part.index == it.parts => {}
             // Two senders must not take turns in interrupting each other.
-            Some(it) if it.source.0 != from && now - it.heard < self.settings.election => {
-                return None;
-            }
+            Some(it) if it.source.0 != from => return None,
             None if self.is_congested || self.is_short_of_memory => return None,
             None if self.transfers.incoming.len() >= MAX_INCOMING => return None,
             _ if part.index == 0 => {}
@@ -289,7 +340,8 @@ impl<M: Machine> Groups<M> {
     }
 
     fn begin_transfers<P: Parent<M>>(&mut self, out: &mut Out<P>) {
-        while self.transfers.outgoing.len() < MAX_OUTGOING
+        while self.transfers.outgoing.keys().filter(|(_, to)| self.is_live(*to)).count()
+            < MAX_OUTGOING
             && let Some(((id, to), is_replacement)) = self.transfers.wanted.pop_first()
         {
             let group = self.groups.get(&id).filter(|it| it.has_member(to) && self.is_live(to));
@@ -315,7 +367,9 @@ impl<M: Machine> Groups<M> {
             self.transfers.begun += 1;
             let number = self.transfers.begun;
             let machine = group.machine.clone();
-            let transfer = Outgoing { number, machine, part, next, since: self.now };
+            let since = self.now;
+            let transfer =
+                Outgoing { number, machine, part, next, since, end: 0, repeat_at: None, sends: 0 };
             self.transfers.outgoing.insert((id, to), transfer);
             self.send_part((id, to), out);
         }
@@ -324,10 +378,17 @@ impl<M: Machine> Groups<M> {
     fn send_part<P: Parent<M>>(&mut self, key: (GroupId, NodeId), out: &mut Out<P>) {
         let Some(transfer) = self.transfers.outgoing.get(&key) else { return };
         let bytes = self.settings.part_bytes.min(transfer.machine.size() as usize);
-        let part = Box::new(transfer.part.clone());
-        if self.admit(key.1, bytes, out) {
-            // Harmless to forget: the state consists of committed commands.
-            out.send(key.1, Message::Part(part).into());
+        let is_admitted = self.admit(key.1, bytes, out);
+        let Some(transfer) = self.transfers.outgoing.get_mut(&key) else { return };
+        if !is_admitted {
+            transfer.repeat_at = Some(self.now + 1);
+            return;
         }
+        transfer.end = self.peers.get(&key.1).map_or(0, |peer| peer.sent);
+        let pause = self.settings.election.div_ceil(2) << transfer.sends.min(MAX_DOUBLINGS);
+        transfer.repeat_at = Some(self.now + pause);
+        transfer.sends += 1;
+        // Harmless to forget: the state consists of committed commands.
+        out.send(key.1, Message::Part(Box::new(transfer.part.clone())).into());
     }
 }
