@@ -330,12 +330,14 @@ impl Runs {
     }
 }
 
-/// Returns an error if links have a bandwidth or a length, which only a simulation obeys.
+/// Returns an error if links have a bandwidth, a length or a lasting fault. Only a simulation
+/// obeys those.
 fn refuse_links(instance: &Instance, why: &str) -> Result<(), String> {
     let equipment = instance.subject.equipment();
     let name = match (equipment.bandwidth(), equipment.regions()) {
         (Some(_), _) => Equipment::BANDWIDTH,
         (None, Some(_)) => Equipment::REGIONS,
+        (None, None) if equipment.has_lasting_fault() => Equipment::LASTING_FAULT,
         (None, None) => return Ok(()),
     };
     Err(format!("{name} is only for sim and trace: {why}"))

@@ -1,11 +1,8 @@
 //! Campaigns: many simulated runs, and the report that sums them up.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::hash::Hasher;
-use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,9 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::corpus::{Corpus, GENERATION};
 use crate::plan::Plan;
-use crate::run::{Options, Outcome, failures, perform, perform_with_coverage, sized};
+use crate::run::{Options, Outcome, failures, sized};
 use crate::shard::Shard;
 use crate::shrink::{Events, Failure, Variant, shrink};
+use crate::workers::{Job, perform_runs};
 
 /// The configuration of a campaign.
 #[derive(Clone, Debug)]
@@ -150,86 +148,38 @@ pub fn campaign(
         !stop.load(Ordering::Relaxed) && campaign.time.is_none_or(|limit| begin.elapsed() < limit)
     };
     let mut corpus = Corpus::default();
+    let mut is_first_failure_endless = false;
     while totals.runs < runs && !totals.is_finished && may_begin() {
-        let indices = totals.runs..runs.min(totals.runs.saturating_add(generation));
-        perform_runs(
-            subject,
-            campaign,
-            &corpus.clone(),
-            indices,
-            &may_begin,
-            &mut |plan, outcome| {
-                if !totals.is_finished {
-                    corpus.add(&plan, &outcome.coverage);
-                    totals.add(&plan, &outcome, campaign.keep_going);
-                    progress(totals.progress(runs));
-                }
-            },
-        );
+        let job = Job {
+            subject: subject.clone(),
+            corpus: corpus.clone(),
+            options: campaign.options.clone(),
+            seed: campaign.seed,
+            shard: campaign.shard,
+            indices: totals.runs..runs.min(totals.runs.saturating_add(generation)),
+            is_guided: campaign.is_guided,
+            keep_going: campaign.keep_going,
+        };
+        perform_runs(job, threads(campaign), &may_begin, &mut |run| {
+            if !totals.is_finished {
+                corpus.add(&run.plan, &run.outcome.coverage);
+                totals.add(&run.plan, &run.outcome, campaign.keep_going && !run.is_endless);
+                is_first_failure_endless = run.is_endless && totals.failures == 1;
+                progress(totals.progress(runs));
+            }
+        });
     }
     let wall = begin.elapsed();
     let failure = totals.first_failure.take().map(|(plan, violation)| {
         let options = &campaign.options;
         let subject = &sized(subject, plan.seed, options);
-        match (options.shrink_millis, options.trace) {
-            (0, 0) => Failure::as_drawn(subject, plan, violation, options),
-            _ => shrink(subject, &plan, &violation, options),
+        if is_first_failure_endless || (options.shrink_millis == 0 && options.trace == 0) {
+            Failure::as_drawn(subject, plan, violation, options)
+        } else {
+            shrink(subject, &plan, &violation, options)
         }
     });
     totals.report(subject, campaign, wall, failure)
-}
-
-/// Performs the runs with these indices on several threads, and passes them to `add` in order.
-fn perform_runs(
-    subject: &AnySubject,
-    campaign: &Campaign,
-    corpus: &Corpus,
-    indices: Range<u64>,
-    may_begin: &(dyn Fn() -> bool + Sync),
-    add: &mut dyn FnMut(Arc<Plan>, Outcome),
-) {
-    let (next, limit) = (AtomicU64::new(indices.start), AtomicU64::new(indices.end));
-    let options = &campaign.options;
-    thread::scope(|scope| {
-        let (sender, receiver) = mpsc::sync_channel(1024);
-        for _ in 0..threads(campaign) {
-            let (sender, next, limit) = (sender.clone(), &next, &limit);
-            scope.spawn(move || {
-                while may_begin() {
-                    let index = next.fetch_add(1, Ordering::Relaxed);
-                    if index >= limit.load(Ordering::Relaxed) {
-                        return;
-                    }
-                    let seed = campaign.seed.wrapping_add(campaign.shard.position(index));
-                    let (subject, plan) = corpus.plan(subject, seed, options);
-                    let outcome = match campaign.is_guided {
-                        true => perform_with_coverage(&subject, &plan, options.check_every),
-                        false => perform(&subject, &plan, options.check_every, 0),
-                    };
-                    if outcome.violation.is_some() && !campaign.keep_going {
-                        // Runs with lower seeds must still complete, even if this run finished
-                        // first.
-                        limit.fetch_min(index + 1, Ordering::Relaxed);
-                    }
-                    if sender.send((index, (Arc::new(plan), Outcome { seed, ..outcome }))).is_err()
-                    {
-                        return;
-                    }
-                }
-            });
-        }
-        drop(sender);
-        // Outcomes are added in the order of their seeds, so that the report does not depend on
-        // thread scheduling.
-        let (mut pending, mut first) = (BTreeMap::new(), indices.start);
-        for (index, run) in receiver {
-            pending.insert(index, run);
-            while let Some((plan, outcome)) = pending.remove(&first) {
-                add(plan, outcome);
-                first += 1;
-            }
-        }
-    });
 }
 
 fn threads(campaign: &Campaign) -> usize {

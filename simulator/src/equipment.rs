@@ -5,6 +5,7 @@
 
 use crate::bandwidth::Bandwidth;
 use crate::failures::Failures;
+use crate::lasting::LastingFault;
 use crate::regions::Regions;
 
 /// One run in this many has partial syncs. They matter only where a node saves several frames at
@@ -19,6 +20,7 @@ pub struct Equipment {
     regions: Option<Regions>,
     has_partial_syncs: bool,
     aims_faults: bool,
+    lasting_fault: Option<LastingFault>,
 }
 
 impl Equipment {
@@ -35,9 +37,14 @@ impl Equipment {
     /// The parameter that adds faults at rare events and at coverage marks: `true` or `false`.
     pub const AIMED_FAULTS: &'static str = "aimed-faults";
 
+    /// The parameter for a fault that begins when all others heal, and never ends: `cut-link`,
+    /// `deaf-link`, `slow-disk` or `slow-processor`.
+    pub const LASTING_FAULT: &'static str = "lasting-fault";
+
     /// Returns whether a parameter belongs to the equipment.
     pub fn has_parameter(name: &str) -> bool {
-        [Self::BANDWIDTH, Self::REGIONS, Self::PARTIAL_SYNCS, Self::AIMED_FAULTS].contains(&name)
+        let faults = [Self::PARTIAL_SYNCS, Self::AIMED_FAULTS, Self::LASTING_FAULT];
+        [Self::BANDWIDTH, Self::REGIONS].contains(&name) || faults.contains(&name)
     }
 
     /// Returns the equipment with those of the parameters that belong to it.
@@ -55,6 +62,8 @@ impl Equipment {
                 self.has_partial_syncs = value.parse().map_err(invalid)?;
             } else if name == Equipment::AIMED_FAULTS {
                 self.aims_faults = value.parse().map_err(invalid)?;
+            } else if name == Equipment::LASTING_FAULT {
+                self.lasting_fault = Some(value.parse().map_err(|why| format!("{name} {why}"))?);
             }
         }
         Ok(self)
@@ -66,7 +75,8 @@ impl Equipment {
         let regions = self.regions.map(|places| (Equipment::REGIONS, places.to_string()));
         let syncs = self.has_partial_syncs.then(|| (Equipment::PARTIAL_SYNCS, "true".to_string()));
         let aim = self.aims_faults.then(|| (Equipment::AIMED_FAULTS, "true".to_string()));
-        let changed = [bandwidth, regions, syncs, aim].into_iter().flatten();
+        let lasting = self.lasting_fault.map(|it| (Equipment::LASTING_FAULT, it.to_string()));
+        let changed = [bandwidth, regions, syncs, aim, lasting].into_iter().flatten();
         changed.map(|(name, value)| (name.to_string(), value)).collect()
     }
 
@@ -85,6 +95,15 @@ impl Equipment {
         self.has_partial_syncs
     }
 
+    /// Returns whether one fault never heals.
+    pub fn has_lasting_fault(self) -> bool {
+        self.lasting_fault.is_some()
+    }
+
+    pub(crate) fn lasting_fault(self) -> Option<LastingFault> {
+        self.lasting_fault
+    }
+
     /// Returns whether faults also strike at rare events and at coverage marks.
     pub(crate) fn aims_faults(self) -> bool {
         self.aims_faults
@@ -99,6 +118,7 @@ impl Equipment {
             regions: None,
             has_partial_syncs: is_drawn && failures.recovery,
             aims_faults: may_aim && !seed.is_multiple_of(2),
+            lasting_fault: None,
         }
     }
 }

@@ -20,7 +20,7 @@
 //!
 //! Invariants are checked at intervals and after every crash. If an idle node crashes, its disk
 //! must recover exactly its state. A run with more than two million events, or a node with 200,000
-//! at one moment, counts as endless.
+//! at one moment, counts as endless. So does a step of a campaign that takes 20 s of real time.
 //!
 //! A simulated sync usually covers all frames that a node has saved. If nodes recover from crashes,
 //! in one run of sixteen it covers only the oldest ones, so the messages that wait for one frame
@@ -36,11 +36,13 @@ mod corpus;
 mod equipment;
 pub mod explain;
 mod failures;
+mod lasting;
 mod liveness_story;
 mod members;
 mod model;
 mod omissions;
 mod plan;
+mod pulse;
 mod regions;
 pub mod rename;
 mod run;
@@ -56,6 +58,7 @@ pub mod timed;
 pub mod trace;
 pub mod tree;
 mod violation;
+mod workers;
 mod workload;
 
 pub use self::model::{Clocks, DELTA, Faults, Links, MAX_DRIFT_PPM, SystemModel, Timing};

@@ -9,6 +9,7 @@ use model::{NodeSet, Random};
 use monitors::Monitor;
 use serde::{Deserialize, Serialize};
 
+use crate::lasting::{LastingFault, Victims};
 use crate::plan::Plan;
 use crate::schedule::{Scale, ScheduledFault};
 use crate::workload::{Clients, HistoryVerdict};
@@ -115,6 +116,9 @@ pub fn draw(subject: &AnySubject, seed: u64, options: &Options) -> Plan {
     let mut plan = Plan::draw(seed, subject.nodes(), &failures, &options.scale);
     if let Some(regions) = subject.equipment().regions() {
         regions.add_loss(&failures, &options.scale, &mut plan);
+    }
+    if subject.equipment().has_lasting_fault() {
+        LastingFault::prepare(&failures, &mut plan);
     }
     let equipment = Equipment::draw(seed, &failures, subject.aims_faults()).parameters();
     parameters.extend(equipment.into_iter().filter(|(name, _)| !options.fixed.contains(name)));
@@ -235,7 +239,7 @@ fn record(
         run.simulation.listen();
     }
     run.run_until(plan.heal);
-    let (violation, undecided) = run.finish(plan);
+    let (violation, undecided) = run.finish(plan, subject.equipment().lasting_fault());
     let mut simulation = run.simulation;
     let standstill = match &violation {
         Some(violation @ Violation::Liveness(_)) => {
@@ -346,7 +350,11 @@ impl PlannedRun<'_> {
 
     /// Heals all faults, checks liveness, then checks the client history. Returns the violation, if
     /// any, and how far the checker came if the history was too hard to check.
-    fn finish(&mut self, plan: &Plan) -> (Option<Violation>, Option<String>) {
+    fn finish(
+        &mut self,
+        plan: &Plan,
+        lasting: Option<LastingFault>,
+    ) -> (Option<Violation>, Option<String>) {
         if let Some(violation) = self.simulation.violation() {
             return (Some(violation.clone()), None);
         }
@@ -365,13 +373,48 @@ impl PlannedRun<'_> {
         };
         self.simulation.heal(remaining, calm);
         self.notify_clients();
-        self.clients.healed(self.simulation.now(), plan.core);
+        let liveness = match lasting {
+            Some(fault) => self.settle_with(fault, plan),
+            None => self.settle(plan, plan.heal, plan.core, remaining),
+        };
+        match self.simulation.violation() {
+            Some(violation) => (Some(violation.clone()), None),
+            None => self.check_history(liveness),
+        }
+    }
+
+    /// Begins a fault that never ends, and checks that the nodes make progress.
+    fn settle_with(&mut self, fault: LastingFault, plan: &Plan) -> Result<(), Violation> {
+        // The leader is known only some time after the healing.
+        self.run_until(plan.heal + plan.settle);
+        let victims = Victims::draw(plan, self.simulation.leader().map(|(node, _)| node));
+        self.simulation.impair(fault, victims);
+        let mut liveness = Ok(());
+        for core in fault.cores(plan.core, victims) {
+            liveness = self.settle(plan, self.simulation.now(), core, plan.core);
+            if liveness.is_ok() || self.simulation.violation().is_some() {
+                break;
+            }
+        }
+        liveness
+    }
+
+    /// Runs settling spans from `begin` on, until the `core` has made progress. The `remaining`
+    /// nodes are up.
+    fn settle(
+        &mut self,
+        plan: &Plan,
+        begin: u64,
+        core: NodeSet,
+        remaining: NodeSet,
+    ) -> Result<(), Violation> {
+        self.clients.healed(self.simulation.now(), core);
         if plan.quiet {
             self.simulation.quiet();
         }
         let mut liveness = Ok(());
         for round in 1..=SETTLING_SPANS {
-            let end = plan.heal + round * plan.settle;
+            let end = begin + round * plan.settle;
             match plan.quiet {
                 true => self.run_to_rest(end, plan, remaining),
                 false => {
@@ -379,13 +422,12 @@ impl PlannedRun<'_> {
                     self.run_without_requests(end);
                 }
             }
-            liveness = self.simulation.settled(plan.core);
+            liveness = self.simulation.settled(core);
             if self.simulation.violation().is_some() {
                 break;
             }
-            if plan.quiet && !self.simulation.monitor().has_all_requests(plan.core) {
-                liveness = Ok(());
-                break;
+            if plan.quiet && !self.simulation.monitor().has_all_requests(core) {
+                return Ok(());
             }
             liveness = liveness.and_then(|()| self.clients.settled().map_err(Violation::Liveness));
             let rest = self.simulation.check_rest();
@@ -394,10 +436,7 @@ impl PlannedRun<'_> {
                 break;
             }
         }
-        match self.simulation.violation() {
-            Some(violation) => (Some(violation.clone()), None),
-            None => self.check_history(liveness),
-        }
+        liveness
     }
 
     /// Checks the client history. A safety violation takes precedence over a liveness violation.

@@ -54,6 +54,9 @@ pub(super) struct Hardware {
     pub(super) busy_until: u64,
     pub(super) paused_until: u64,
     pub(super) stalled_until: u64,
+    /// The nanoseconds that a lasting fault adds to each sync, and to each wake-up.
+    pub(super) extra_sync: u64,
+    pub(super) extra_wake: u64,
     pub(super) wake_queued: bool,
     /// The numbers of frames saved, messages sent and indications output since the last step.
     pub(super) saved: u32,
@@ -86,6 +89,8 @@ impl Hardware {
             busy_until: 0,
             paused_until: 0,
             stalled_until: 0,
+            extra_sync: 0,
+            extra_wake: 0,
             wake_queued: false,
             saved: 0,
             sent: 0,
@@ -143,7 +148,7 @@ impl Hardware {
 
     /// Draws the processor time of one wake-up.
     pub(super) fn wake_cost(&mut self, conditions: &Conditions) -> u64 {
-        conditions.wake.pick(self.timing.bits())
+        conditions.wake.pick(self.timing.bits()) + self.extra_wake
     }
 
     /// Draws the duration of a sync. Also returns whether the sync is slow. Every sync draws the
@@ -152,7 +157,7 @@ impl Hardware {
         let (usual, dice) = (self.disk_random.bits(), self.disk_random.bits());
         let is_slow = (u128::from(dice) * 1_000_000) >> 64 < u128::from(conditions.slow_sync_ppm);
         let more = if is_slow { conditions.slow_sync.pick(usual.rotate_left(32)) } else { 0 };
-        (conditions.sync.pick(usual) + more, is_slow)
+        (conditions.sync.pick(usual) + more + self.extra_sync, is_slow)
     }
 
     /// Draws how many of the waiting frames a partial sync covers: at least one, and the oldest.

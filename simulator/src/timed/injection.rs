@@ -1,6 +1,6 @@
 //! The injection of faults into a simulated run, and their end.
 
-use model::{Choices, NodeId, Random};
+use model::{Choices, NodeId, NodeSet, Random};
 use monitors::InterfaceEvent;
 
 use super::fault::{CRASH_TIMEOUT, CrashPoint, Fault};
@@ -9,6 +9,7 @@ use super::held::Hold;
 use super::queue::Item;
 use super::{FaultEnd, Node, Simulation};
 use crate::any::AnyHost;
+use crate::lasting::{LastingFault, SLOW_SYNC, SLOW_WAKE, Victims};
 use crate::story::Step;
 use crate::trace::EventKind;
 
@@ -80,6 +81,32 @@ impl Simulation<'_> {
                 self.end_after(span, FaultEnd::PacketFaults { loss_ppm, duplicate_ppm });
             }
         }
+    }
+
+    /// Begins a fault that lasts for the rest of the run.
+    pub(crate) fn impair(&mut self, fault: LastingFault, Victims { main, other }: Victims) {
+        let hardware = &mut self.nodes[main.index()].hardware;
+        let [near, far] = [main, other].map(|node| NodeSet::from_iter([node]));
+        let what = match fault {
+            LastingFault::CutLink => {
+                self.env.network.disconnect(near, far);
+                self.env.network.disconnect(far, near);
+                format!("the link between {main} and {other} is cut")
+            }
+            LastingFault::DeafLink => {
+                self.env.network.disconnect(near, far);
+                format!("{other} does not hear {main}")
+            }
+            LastingFault::SlowDisk => {
+                hardware.extra_sync = SLOW_SYNC;
+                format!("the disk of {main} is slow")
+            }
+            LastingFault::SlowProcessor => {
+                hardware.extra_wake = SLOW_WAKE;
+                format!("the processor of {main} is slow")
+            }
+        };
+        self.env.record_event(None, EventKind::Fault, format_args!("FAULT from now on, {what}"));
     }
 
     /// Crashes a node that is up, now or at the planned moment.

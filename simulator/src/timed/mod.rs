@@ -31,6 +31,7 @@ use monitors::{InterfaceEvent, Monitor};
 
 use crate::any::{AnyHost, AnyInterfaceEvent, AnyMonitor, AnyProcess, AnySubject, AnyValue};
 use crate::catch_panic::catch_panic;
+use crate::pulse::Pulse;
 use crate::trace::{Clock, EventKind, Recorder, Trace};
 pub use crate::violation::Violation;
 use byzantine::ByzantineNodes;
@@ -79,6 +80,7 @@ pub struct Simulation<'a> {
     events: u64,
     /// The actions that end the faults so far; `None` once a fault has ended.
     ends: Vec<Option<FaultEnd>>,
+    pulse: Pulse,
 }
 
 struct Node {
@@ -120,6 +122,7 @@ impl<'a> Simulation<'a> {
             coverage: None,
             events: 0,
             ends: Vec::new(),
+            pulse: Pulse::own(),
             env: Environment::new(subject, seed, conditions, trace),
         };
         for node in NodeId::first(subject.nodes()) {
@@ -364,9 +367,11 @@ impl<'a> Simulation<'a> {
         if self.env.violation.is_some() {
             return;
         }
+        self.pulse.begin_step();
         if let Err(panic) = catch_panic(|| action(self)) {
             self.env.violation = Some(Violation::Panic(panic));
         }
+        self.pulse.end_steps();
         if let Some(violation) = &self.env.violation {
             let violation = violation.to_string();
             self.env.record_event(None, EventKind::Violation, format_args!("{violation}"));

@@ -119,6 +119,7 @@ impl Simulation<'_> {
         }
         let events = self.events;
         loop {
+            self.pulse.begin_step();
             let before = self.before_step(index);
             let Some(is_up) = self.process_next_input(index) else {
                 return true;

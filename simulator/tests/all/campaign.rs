@@ -280,3 +280,12 @@ fn a_failure_that_is_not_shrunk_has_a_trace() {
     let failure = report.first_failure.expect("The mutant is caught.");
     assert!(failure.story.is_none() && !failure.trace.is_empty(), "{failure}");
 }
+
+#[test]
+fn an_endless_step_fails_with_its_seed() {
+    let toy = AnySubject::from(Toy::new(2, Mutant::Endless));
+    let runs = Campaign { seed: 7, threads: 2, keep_going: true, ..Campaign::default() };
+    let report = campaign(&toy, &runs, &AtomicBool::new(false), &mut |_| {});
+    assert_eq!(report.failing_seeds, [7]);
+    assert!(report.to_string().contains("A step of the run has not ended"), "{report}");
+}

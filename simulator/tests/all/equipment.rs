@@ -131,3 +131,20 @@ fn aimed_faults_alone_find_an_answer_that_precedes_its_sync() {
     assert!(outcomes(Mutant::Hasty, "false").iter().all(|outcome| outcome.violation.is_none()));
     assert!(outcomes(Mutant::None, "true").iter().all(|outcome| outcome.violation.is_none()));
 }
+
+#[test]
+fn progress_is_checked_while_a_lasting_fault_goes_on() {
+    let fails = |nodes, fault: &str| {
+        let parameters = [(Equipment::LASTING_FAULT.into(), fault.into())];
+        let toy = AnySubject::from(Toy::new(nodes, Mutant::None)).with_parameters(&parameters);
+        let runs = (1..=4).map(|seed| perform(&toy, &draw(&toy, seed, &Options::default()), 16, 0));
+        runs.filter(|outcome| outcome.violation.is_some()).count()
+    };
+    // The leader needs one backup.
+    for fault in ["cut-link", "deaf-link"] {
+        assert_eq!([fails(2, fault), fails(3, fault)], [4, 0], "{fault}");
+    }
+    for fault in ["slow-disk", "slow-processor"] {
+        assert_eq!(fails(2, fault), 0, "{fault}");
+    }
+}

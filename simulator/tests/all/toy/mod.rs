@@ -27,6 +27,8 @@ pub enum Mutant {
     Mute,
     /// Does not save values above 100.
     Forgetful,
+    /// Never returns from a request.
+    Endless,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -114,6 +116,11 @@ impl Process for Backup {
     fn request(&mut self, request: Put, out: &mut Out<Self>) {
         if self.me != NodeId(0) {
             return;
+        }
+        if self.mutant == Mutant::Endless {
+            loop {
+                std::thread::park();
+            }
         }
         self.open.insert(request.0);
         self.send_store(request.0, out);
