@@ -40,6 +40,22 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: More than 1% of the requests get no response in time.
+      - alert: SynodRequestsFail
+        expr: >-
+          sum by (job, instance) (rate(synod_responses_total{outcome="failed"}[5m]))
+          / sum by (job, instance) (rate(synod_responses_total[5m])) > 0.01
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: More than 1% of the requests fail for lack of a quorum, of time or of room.
+      - alert: SynodDataNearLimit
+        expr: >-
+          synod_data_bytes / synod_max_data_bytes > 0.9
+          unless on (job, instance) synod_evicted_keys_total > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Writes that add data fail at the limit. Delete data, or raise --max-data-bytes.
       - alert: SynodRequestsSlow
         expr: histogram_quantile(0.9, rate(synod_request_duration_seconds_bucket[5m])) > 1
         for: 10m

@@ -2,7 +2,8 @@
 //!
 //! An exclusive lock on the file stalls every sync. Its first byte is the state of the disk, and
 //! the next eight are the offset of the clock. The eight after those are the free bytes that the
-//! disk reports, unless they are 0. An empty file means no fault.
+//! disk reports, unless they are 0. The last eight are the microseconds that each sync takes
+//! longer. An empty file means no fault.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -15,6 +16,9 @@ use rustix::io::Errno;
 
 /// The offset of the free bytes in the file.
 const FREE_BYTES_AT: u64 = 9;
+
+/// The offset of the delay of syncs.
+const SYNC_DELAY_AT: u64 = 17;
 
 /// The state of a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,6 +64,11 @@ impl Gate {
         NonZeroU64::new(u64::from_le_bytes(self.read(FREE_BYTES_AT)))
     }
 
+    /// Lets every sync take this much longer.
+    pub fn set_sync_delay(&self, delay: Duration) -> io::Result<()> {
+        self.0.write_all_at(&(delay.as_micros() as u64).to_le_bytes(), SYNC_DELAY_AT)
+    }
+
     /// Makes the clock jump by this many nanoseconds.
     pub fn move_clock(&self, by: i64) -> io::Result<()> {
         self.0.write_all_at(&self.clock_offset().saturating_add(by).to_le_bytes(), 1)
@@ -80,6 +89,10 @@ impl Gate {
         self.0.lock_shared().and_then(|()| self.0.unlock())?;
         if self.is(DiskState::Slow) {
             std::thread::park_timeout(Duration::from_millis(5));
+        }
+        let delay = Duration::from_micros(u64::from_le_bytes(self.read(SYNC_DELAY_AT)));
+        if !delay.is_zero() {
+            std::thread::park_timeout(delay);
         }
         if self.is(DiskState::Failing) { Err(Errno::IO.into()) } else { Ok(()) }
     }

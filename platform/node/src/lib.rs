@@ -67,6 +67,7 @@ pub use histogram::Histogram;
 pub use housekeeping::{housekeeping, housekeeping_now};
 pub use net::{LimitedPort, bind};
 pub use recovery::{recover, recover_checked};
+pub use spans::responses;
 pub use srv::NameServers;
 pub use start::{Node, start};
 pub use status::{Election, Recent, Status};

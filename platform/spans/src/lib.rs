@@ -22,6 +22,7 @@ mod mutex;
 mod otlp;
 mod random;
 mod record;
+pub mod responses;
 mod sampling;
 mod scope;
 mod span;

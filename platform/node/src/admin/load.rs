@@ -10,6 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use spans::responses::{self, Outcome};
 
 use super::snapshot::millis;
 use crate::histogram::Distribution;
@@ -45,7 +46,9 @@ pub struct Sample {
     pub(super) millis: u64,
     /// The latencies of the requests that got a response.
     pub(super) requests: Distribution,
-    /// The number of requests that got none in time.
+    /// The number of responses that report no failure of the server, if its front end counts them.
+    pub(super) answered: Option<u64>,
+    /// The number of the others. Without that count, it is the requests that got none in time.
     pub(super) failed: u64,
     pub(super) syncs: Distribution,
     /// The size of the state at the end, in bytes.
@@ -92,23 +95,39 @@ impl Sample {
     /// Returns the work of a node since its start.
     pub fn total(status: &Status, requests: Distribution, failed: u64) -> Sample {
         Sample {
-            requests,
-            failed,
             syncs: status.syncs.distribution(),
             size: status.size(),
             applied: status.committed(),
-            ..Sample::default()
+            ..Sample { requests, failed, ..Sample::default() }.with_responses()
         }
     }
 
     /// Returns the work of a server that is no node since its start.
     pub fn of_requests(requests: Distribution) -> Sample {
-        Sample { requests, ..Sample::default() }
+        Sample { requests, ..Sample::default() }.with_responses()
+    }
+
+    /// Takes the counts of the front end, unless that has none.
+    fn with_responses(self) -> Sample {
+        let tallies = responses::tallies();
+        let sum = |outcome| tallies.iter().map(|tally| tally.of(outcome)).sum::<u64>();
+        match (sum(Outcome::Ok) + sum(Outcome::Rejected), sum(Outcome::Failed)) {
+            (0, 0) => self,
+            (answered, failed) => {
+                Sample { answered: Some(answered), failed: failed.max(self.failed), ..self }
+            }
+        }
+    }
+
+    /// Returns the number of requests that have not failed.
+    pub(super) fn answered(&self) -> u64 {
+        self.answered.unwrap_or_else(|| self.requests.count())
     }
 
     /// Adds a later sample of the same node.
     pub(super) fn append(&mut self, later: &Sample) {
         self.millis = self.millis.saturating_add(later.millis);
+        self.answered = Some(self.answered().saturating_add(later.answered()));
         self.requests.merge(&later.requests);
         self.failed = self.failed.saturating_add(later.failed);
         self.syncs.merge(&later.syncs);
@@ -137,6 +156,7 @@ impl Load {
                 at: boundary.saturating_sub(1) * INTERVAL,
                 millis: began.elapsed().as_millis() as u64,
                 requests: now.requests.since(&before.requests),
+                answered: now.answered.map(|it| it.saturating_sub(before.answered.unwrap_or(0))),
                 failed: now.failed.saturating_sub(before.failed),
                 syncs: now.syncs.since(&before.syncs),
                 size: now.size,
@@ -203,7 +223,7 @@ pub(super) fn chart<'a>(
         samples.iter().for_each(|sample| all.append(sample));
         json!({
             "at": at,
-            "rate": samples.iter().map(|it| it.rate(it.requests.count())).sum::<f64>(),
+            "rate": samples.iter().map(|it| it.rate(it.answered())).sum::<f64>(),
             "failed": samples.iter().map(|it| it.rate(it.failed)).sum::<f64>(),
             "latency": percentiles(&all.requests),
             "sync": percentiles(&all.syncs),
@@ -229,6 +249,18 @@ pub(super) fn percentiles(durations: &Distribution) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_response_that_reports_a_failure_is_not_drawn_as_answered() {
+        let latencies = crate::Histogram::default();
+        for outcome in [Outcome::Ok, Outcome::Rejected, Outcome::Failed, Outcome::Failed] {
+            latencies.add(Duration::from_millis(1));
+            responses::count("put", outcome);
+        }
+        let sample = Sample { millis: 1000, ..Sample::of_requests(latencies.distribution()) };
+        let drawn = chart("Requests", [&sample].into_iter(), Window::from_query(""), MINUTE);
+        assert_eq!([&drawn["points"][0]["rate"], &drawn["points"][0]["failed"]], [2.0, 2.0]);
+    }
 
     #[test]
     fn every_window_has_sixty_points_and_loses_no_request() {

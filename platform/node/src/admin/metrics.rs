@@ -11,7 +11,7 @@ pub fn encode(snapshot: Snapshot, node: &dyn AnyNode) -> String {
     let is_ready = snapshot.problem.is_none();
     let connected = snapshot.members.iter().filter(|member| member.is_connected).count();
     let mut metrics = Metrics::new(&snapshot.system);
-    metrics.probes(is_ready, is_ready && status.health().problem().is_none());
+    metrics.probes(is_ready, snapshot.illness(status.health()).is_none());
     metrics.members(snapshot.members.len(), connected);
     node.add_metrics(&mut metrics, snapshot.leader == Some(snapshot.node));
     let sent = status.traffic.sent_messages();

@@ -249,10 +249,7 @@ impl AdminPort {
                 probe(if snapshot.is_live { None } else { snapshot.problem })
             }
             "/readyz" => probe(self.snapshot().await.problem),
-            "/health" => {
-                let problem = self.snapshot().await.problem;
-                health(problem.or_else(|| node.status().health().problem()))
-            }
+            "/health" => health(self.snapshot().await.illness(node.status().health())),
             _ => response(StatusCode::NOT_FOUND, TEXT, PATHS.into()),
         }
     }

@@ -7,9 +7,16 @@ use serde::{Deserialize, Serialize};
 use served::Report;
 
 use super::any_node::AnyNode;
+use crate::health::Health;
 
 /// The problem of a node that needs a leader, and knows none.
 pub(super) const NO_LEADER: &str = "no leader is known";
+
+/// The gauge of a process with the size that counts for its `max_data_bytes`.
+pub(super) const DATA_BYTES: &str = "data_bytes";
+
+/// The gauge that is 1 while it refuses growth because of that limit.
+pub(super) const DATA_FULL: &str = "data_full";
 
 /// What does not change while a node runs.
 #[derive(Clone, Debug)]
@@ -129,6 +136,13 @@ impl Snapshot {
             gauges: gauges.into_iter().map(gauge).collect(),
             elections: elections.map(|it| (millis(it.at), it.term, it.leader)).collect(),
         }
+    }
+
+    /// Returns why `/health` fails.
+    pub(super) fn illness(&self, health: &Health) -> Option<String> {
+        let is_full = self.gauges.iter().any(|gauge| gauge.name == DATA_FULL && gauge.value > 0);
+        let full = "the data has reached its limit: delete some, or raise --max-data-bytes";
+        self.problem.clone().or_else(|| health.problem()).or_else(|| is_full.then(|| full.into()))
     }
 }
 

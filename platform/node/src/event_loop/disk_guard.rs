@@ -13,7 +13,7 @@ use served::Report;
 use super::clock::Clock;
 use crate::engine::Protocol;
 use crate::gate::Gate;
-use crate::health::{Health, Measurement, Space};
+use crate::health::{Health, Measurement, Space, SyncMeter};
 use crate::log::{Identity, Log, incomplete_checkpoint_bytes};
 use crate::status::Status;
 
@@ -42,6 +42,7 @@ struct Instruments {
     clock: Clock,
     started: Instant,
     status: Arc<Status>,
+    syncs: SyncMeter,
 }
 
 impl DiskGuard {
@@ -56,7 +57,7 @@ impl DiskGuard {
     ) -> io::Result<DiskGuard> {
         let health = status.health().clone();
         log.wait_for_room(health.clone());
-        let instruments = Instruments {
+        let mut instruments = Instruments {
             identity: log.identity(),
             data: log.dir().into(),
             wal: log.wal_dir().into(),
@@ -64,6 +65,7 @@ impl DiskGuard {
             clock: Clock::new(Instant::now(), log.gate()),
             started: Instant::now(),
             status,
+            syncs: SyncMeter::default(),
         };
         health.update(&instruments.measure());
         let (_stop, stopped) = mpsc::channel();
@@ -71,6 +73,9 @@ impl DiskGuard {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) && !is_stopping()
             {
                 health.update(&instruments.measure());
+                if let Some(successor) = health.take_successor() {
+                    instruments.status.request_transfer(successor);
+                }
             }
             health.set_stopping();
         };
@@ -93,7 +98,7 @@ impl DiskGuard {
 }
 
 impl Instruments {
-    fn measure(&self) -> Measurement {
+    fn measure(&mut self) -> Measurement {
         let space = self.space(&self.data);
         // The disk of the segments needs no room for a checkpoint.
         let is_wal_full =
@@ -103,6 +108,7 @@ impl Instruments {
             me: NodeId(self.identity.node),
             space,
             is_disk_full: is_wal_full || space.is_some_and(|it| self.lacks_room_for_checkpoint(it)),
+            sync_time: self.syncs.measure(self.started.elapsed(), &self.status.syncs),
             time: Duration::from_nanos(self.clock.time_of_day().0).as_millis() as u64,
             uptime: self.started.elapsed(),
             leader: self.status.leader(),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use model::NodeId;
 
+use super::pace;
 use super::space::Space;
 use super::verdict::{self, Peer, Vitals};
 
@@ -21,6 +22,11 @@ pub struct Guard {
     learners: Vec<NodeId>,
     uptime: Duration,
     pub ignores_disk: bool,
+    /// The uptime since which its disk has been much slower than most others.
+    slow_since: Option<Duration>,
+    /// The member that should take over from it, and the uptime from which it may ask again.
+    successor: Option<NodeId>,
+    next_handover: Duration,
 }
 
 /// One sample of a node's disk, clock and connections.
@@ -28,6 +34,8 @@ pub struct Measurement {
     pub me: NodeId,
     pub space: Option<Space>,
     pub is_disk_full: bool,
+    /// The recent median of the syncs, unless the disk is idle.
+    pub sync_time: Option<Duration>,
     /// The time in milliseconds since 1970.
     pub time: u64,
     /// The time since the start of the node.
@@ -43,6 +51,16 @@ pub struct Measurement {
 impl Guard {
     pub fn vitals(&self) -> Vitals {
         self.own
+    }
+
+    /// Returns whether the disk has been much slower than most others for a while.
+    pub fn is_disk_slow(&self) -> bool {
+        self.slow_since.is_some_and(|since| self.uptime >= since + pace::PATIENCE)
+    }
+
+    /// Returns the member to which this node should hand its leadership over now.
+    pub fn take_successor(&mut self) -> Option<NodeId> {
+        self.successor.take()
     }
 
     pub fn set_peers(&mut self, members: &[NodeId]) {
@@ -70,15 +88,27 @@ impl Guard {
 
     /// Derives the vitals. Returns a peer and the distance to its clock if this node's is wrong.
     pub fn update(&mut self, measurement: &Measurement) -> Option<(NodeId, Duration)> {
-        let &Measurement { me, time, uptime, leader, .. } = measurement;
+        let &Measurement { me, time, uptime, leader, sync_time, .. } = measurement;
         self.uptime = uptime;
         self.forget_outdated(measurement);
         let peers = Vec::from_iter(self.peers.iter().map(|(peer, _)| *peer));
         let is_disk_full = measurement.is_disk_full && !self.ignores_disk;
         let blocker = verdict::blocker(me, is_disk_full, leader, &peers, &self.learners);
         let witness = verdict::wrong_clock(leader, &peers);
-        self.own = Vitals { is_disk_full, blocker, is_clock_wrong: witness.is_some(), time };
+        let is_clock_wrong = witness.is_some();
+        self.own = Vitals { is_disk_full, blocker, is_clock_wrong, time, sync_time };
+        self.compare_disks(peers, leader == Some(me));
         witness
+    }
+
+    fn compare_disks(&mut self, mut voters: Vec<Peer>, is_leader: bool) {
+        voters.retain(|peer| !self.learners.contains(&peer.member));
+        let faster = pace::much_faster(self.own.sync_time, &voters);
+        self.slow_since = faster.map(|_| self.slow_since.unwrap_or(self.uptime));
+        if is_leader && self.is_disk_slow() && self.uptime >= self.next_handover {
+            self.successor = faster;
+            self.next_handover = self.uptime + pace::PATIENCE;
+        }
     }
 
     fn forget_outdated(&mut self, measurement: &Measurement) {
@@ -94,6 +124,7 @@ impl Guard {
             }
             if is_void || self.uptime > *heard + READING_LIFETIME {
                 peer.skew = None;
+                peer.vitals.sync_time = None;
             }
         }
     }

@@ -4,6 +4,7 @@
 //! protocol's error. It reports anything else with [`Health::set`], and the probes show that.
 
 mod guard;
+mod pace;
 #[cfg(test)]
 mod simulation;
 mod space;
@@ -20,6 +21,7 @@ use model::NodeId;
 use crate::mutex::lock;
 use guard::Guard;
 pub(crate) use guard::Measurement;
+pub(crate) use pace::SyncMeter;
 pub use space::Space;
 pub(crate) use verdict::Vitals;
 
@@ -69,6 +71,12 @@ impl Health {
     /// Returns whether this node's disk has only the room for deletes and a checkpoint, or less.
     pub fn is_disk_full(&self) -> bool {
         self.lacks_room.load(Relaxed) && self.vitals().is_disk_full
+    }
+
+    /// Returns whether this node's syncs have been much slower than those of most peers for a
+    /// while. It should then lead nothing.
+    pub fn is_disk_slow(&self) -> bool {
+        lock(&self.state).guard.is_disk_slow()
     }
 
     /// Returns whether the node is paused, because the disk has no room for its log.
@@ -156,6 +164,10 @@ impl Health {
         lock(&self.state).guard.note_vitals(from, vitals);
     }
 
+    pub(crate) fn take_successor(&self) -> Option<NodeId> {
+        lock(&self.state).guard.take_successor()
+    }
+
     /// Draws the conclusions from a measurement, and logs what has changed.
     pub(crate) fn update(&self, measurement: &Measurement) {
         let mut state = lock(&self.state);
@@ -178,6 +190,8 @@ impl Health {
             ))
         };
         self.set("clock", witness.map(describe));
+        let slow = || Problem::Impaired("its disk is much slower than those of its peers".into());
+        self.set("slow-disk", self.is_disk_slow().then(slow));
     }
 
     /// Pauses a log that has no room. Returns whether it should try again.

@@ -66,6 +66,7 @@ impl Cluster {
                 me,
                 space: None,
                 is_disk_full: node.is_full,
+                sync_time: None,
                 time: 0,
                 uptime: Duration::ZERO,
                 leader: self.leader,

@@ -19,6 +19,9 @@ pub struct Vitals {
     pub is_clock_wrong: bool,
     /// Its time in milliseconds since 1970.
     pub time: u64,
+    /// The recent median of its syncs. It travels after the others, where earlier versions stop.
+    #[serde(skip)]
+    pub sync_time: Option<Duration>,
 }
 
 /// What a node knows of another member.

@@ -10,6 +10,7 @@ use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Metric, Registry};
+use spans::responses::{self, Outcome};
 
 use crate::health::Space;
 use crate::histogram::Histogram;
@@ -38,6 +39,7 @@ impl Metrics {
         let spans::Counts { sent, dropped } = spans::counts();
         metrics.counter("spans_sent", "The spans that a collector has accepted.", sent);
         metrics.counter("spans_dropped", "The sampled spans that were lost.", dropped);
+        metrics.add("responses", "The responses to clients.", count_responses());
         metrics
     }
 
@@ -150,6 +152,18 @@ impl Metrics {
         // The registry ends each text with a full stop.
         self.0.register(format!("synod_{name}"), help.trim_end_matches('.'), metric);
     }
+}
+
+fn count_responses() -> Family<Labels, Counter> {
+    let family = Family::<Labels, Counter>::default();
+    for tally in responses::tallies() {
+        for outcome in Outcome::ALL {
+            let labels =
+                vec![("operation", tally.operation.into()), ("outcome", outcome.name().into())];
+            family.get_or_create(&labels).inc_by(tally.of(outcome));
+        }
+    }
+    family
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ impl Stage {
 /// Appends a trailer to a message of `length` bytes, unless its frame would become too large.
 pub fn append(tags: &[Tag], vitals: Option<Vitals>, length: usize, buffer: &mut Vec<u8>) {
     let start = buffer.len();
-    encode(&(VERSION, tags, vitals), buffer);
+    encode(&(VERSION, tags, vitals, vitals.and_then(|it| it.sync_time)), buffer);
     if buffer.len() - start > MAX_TRAILER.min(MAX_FRAME.saturating_sub(length)) {
         buffer.truncate(start);
     }
@@ -96,8 +96,10 @@ fn decode(trailer: &[u8]) -> Option<Trailer> {
         return None;
     }
     let (tags, rest) = postcard::take_from_bytes(trailer.strip_prefix(&[VERSION])?).ok()?;
-    // The trailer of an earlier version ends after the tags.
-    Some(Trailer { tags, vitals: postcard::from_bytes(rest).unwrap_or_default() })
+    // The trailer of an earlier version ends after the tags, or after the vitals.
+    let (vitals, rest): (Option<Vitals>, _) = postcard::take_from_bytes(rest).unwrap_or_default();
+    let sync_time = postcard::from_bytes(rest).unwrap_or_default();
+    Some(Trailer { tags, vitals: vitals.map(|vitals| Vitals { sync_time, ..vitals }) })
 }
 
 #[cfg(test)]
@@ -110,7 +112,8 @@ mod tests {
         let mut payload = Vec::new();
         encode("message", &mut payload);
         let length = payload.len();
-        let vitals = Some(Vitals { is_disk_full: true, ..Vitals::default() });
+        let untimed = Vitals { is_disk_full: true, ..Vitals::default() };
+        let vitals = Some(Vitals { sync_time: Some(std::time::Duration::MAX), ..untimed });
         append(&tags, vitals, MAX_FRAME, &mut payload);
         assert_eq!(payload.len(), length);
         append(&tags, vitals, length, &mut payload);
@@ -120,6 +123,10 @@ mod tests {
         let mut shorter = Vec::new();
         encode(&earlier, &mut shorter);
         assert_eq!(split::<String>(&shorter).unwrap().1, Trailer { tags: earlier.2, vitals: None });
+        // This is how a node without the time of syncs does.
+        encode(&Some(untimed), &mut shorter);
+        assert!(payload.starts_with(&shorter));
+        assert_eq!(split::<String>(&shorter).unwrap().1.vitals, Some(untimed));
         assert_eq!(split(&payload), Some((String::from("message"), Trailer { tags, vitals })));
         // This is how a node without trailers decodes a frame.
         assert_eq!(postcard::from_bytes(&payload), Ok("message"));

@@ -1,4 +1,5 @@
-//! Tests of contexts and of the export.
+//! Tests of contexts, of the export, and of the counts of responses.
 
 mod context;
 mod export;
+mod responses;

@@ -79,6 +79,36 @@ tests:
         exp_samples: [{labels: '{alertname="SynodRequestsTimeOut", instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - series: synod_responses_total{operation="set",outcome="failed",instance="bad"}
+        values: 0+20x90
+      - series: synod_responses_total{operation="get",outcome="ok",instance="bad"}
+        values: 0+1000x90
+      - series: synod_responses_total{operation="set",outcome="failed",instance="good"}
+        values: 0+1x90
+      - series: synod_responses_total{operation="set",outcome="rejected",instance="good"}
+        values: 0+1000x90
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SynodRequestsFail", instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: synod_data_bytes{instance="bad"}
+        values: 95x90
+      - series: synod_max_data_bytes{instance="bad"}
+        values: 100x90
+      - series: synod_data_bytes{instance="cache"}
+        values: 100x90
+      - series: synod_max_data_bytes{instance="cache"}
+        values: 100x90
+      - series: synod_evicted_keys_total{instance="cache"}
+        values: 7x90
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SynodDataNearLimit", instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - series: synod_request_duration_seconds_bucket{le="0.001",instance="bad"}
         values: 0+50x90
       - series: synod_request_duration_seconds_bucket{le="8.192",instance="bad"}

@@ -19,7 +19,13 @@ const TESTS: &str = "tools/xtask/src/deployment/alert_tests.yaml";
 const PREFIXES: [&str; 2] = ["synod_", "process_"];
 
 /// Metrics that every server has.
-const COMMON: [&str; 4] = ["synod_build_info", "synod_ready", "synod_healthy", "process_open_fds"];
+const COMMON: [&str; 5] = [
+    "synod_build_info",
+    "synod_ready",
+    "synod_healthy",
+    "synod_responses_total",
+    "process_open_fds",
+];
 
 /// Checks the scrapes in a directory, and that they have every metric that a rule reads.
 pub fn check(directory: &Path) -> Result<()> {

@@ -29,7 +29,7 @@ const percentileSeries = (field) => [["p50", COLOURS.green], ["p90", COLOURS.blu
 function requestCharts(load) {
   const rates = [
     { label: "answered", colour: COLOURS.blue, value: (point) => point.rate },
-    { label: "timed out", colour: COLOURS.red, value: (point) => point.failed },
+    { label: "failed", colour: COLOURS.red, value: (point) => point.failed },
   ];
   return [
     plot(`${load.requests} a second`, load, rates, rate),

@@ -13,7 +13,7 @@ use super::finding::Severity::{Critical, Notice, Warning};
 use super::finding::{Finding, quote};
 use super::profile::{Alert, Measure};
 use super::report::NodeReport;
-use super::snapshot::NO_LEADER;
+use super::snapshot::{DATA_BYTES, DATA_FULL, NO_LEADER};
 
 /// A disk is low on space below a tenth of its size, and below this many bytes.
 const LOW_SPACE: u64 = 10 << 30;
@@ -24,7 +24,7 @@ const QUOTA_PERCENT: u64 = 90;
 /// The 99th percentile of syncs from which a disk is slow.
 const SLOW_SYNC: Duration = Duration::from_millis(500);
 
-/// The share of requests that may time out.
+/// The share of requests that may fail.
 const FAILED_PERCENT: u64 = 1;
 
 /// The most leaders in 15 minutes. A rolling restart of three nodes stays below it.
@@ -64,7 +64,7 @@ pub fn diagnose(cluster: &Cluster) -> Vec<Finding> {
     if cluster.unasked_workers() > 0 {
         findings.extend(alert(cluster, &STOPPED_WORKERS));
     }
-    findings.extend([quota, timeouts, elections, versions].iter().filter_map(|it| it(cluster)));
+    findings.extend([quota, failures, elections, versions].iter().filter_map(|it| it(cluster)));
     findings.extend(cluster.members.iter().filter_map(unknown));
     // A removal needs a majority, and the absent member may have the last copy of some data.
     let may_remove = findings.iter().all(|finding| finding.severity != Critical);
@@ -191,6 +191,9 @@ fn impairments(cluster: &Cluster) -> Vec<Finding> {
                 .advise("Requests for their data fail. Start the missing nodes, and remove none."),
             "gfs" => Finding::new(if lacks_gfs { Critical } else { Warning }, finding.summary)
                 .advise("Files cannot be written there. Start GFS, or open its console."),
+            "slow-disk" => {
+                finding.suggest("Leaders move away from it. See its load:", "iostat -x 1")
+            }
             "chunks" => finding.suggest("Look at the disks:", "df -h"),
             _ => finding.suggest("Some requests may fail. Read the log:", read_log(cluster)),
         }
@@ -277,24 +280,28 @@ fn alert(cluster: &Cluster, alert: &Alert) -> Option<Finding> {
 }
 
 fn quota(cluster: &Cluster) -> Option<Finding> {
-    let percent = |it: &NodeReport| it.size.saturating_mul(100).checked_div(it.quota?);
+    let percent = |it: &NodeReport| {
+        let size = it.gauges.get(DATA_BYTES).map_or(it.size, |bytes| bytes.unsigned_abs());
+        size.saturating_mul(100).checked_div(it.quota?)
+    };
     let highest = cluster.reports().filter_map(|(_, report)| percent(report)).max()?;
     if highest < QUOTA_PERCENT {
         return None;
     }
-    let severity = if highest < 100 { Warning } else { Critical };
+    let is_full = |it: &NodeReport| it.gauges.get(DATA_FULL).is_some_and(|value| *value > 0);
+    let refuses = highest >= 100 || cluster.reports().any(|(_, report)| is_full(report));
+    let severity = if refuses { Critical } else { Warning };
     let finding = Finding::new(severity, format!("The data takes {highest} % of its limit."))
         .advise("Writes that add data fail at the limit. Delete data, or raise the limit.");
     Some(finding)
 }
 
-fn timeouts(cluster: &Cluster) -> Option<Finding> {
+fn failures(cluster: &Cluster) -> Option<Finding> {
     let fails = |it: &NodeReport| {
-        let served = it.last_minute.requests.count();
+        let served = it.last_minute.answered();
         it.last_minute.failed.saturating_mul(100) > served.saturating_mul(FAILED_PERCENT)
     };
-    let summary =
-        format!("Requests have timed out at {} in the last minute.", names(cluster, fails)?);
+    let summary = format!("Requests have failed at {} in the last minute.", names(cluster, fails)?);
     let advice =
         "Their writes may still take effect. If no other problem explains it, read the log:";
     Some(Finding::new(Warning, summary).suggest(advice, read_log(cluster)))

@@ -74,7 +74,7 @@ fn each_trouble_of_a_member_is_one_finding() {
         (|it| it.obstacle = Some(NO_LEADER.into()), "n1 cannot serve clients: no leader is known."),
         (|it| it.impairments.push(("clock".into(), "it is late".into())), "n1: it is late."),
         (|it| it.unreachable.push(NodeId(2)), "n1 cannot connect to n2."),
-        (|it| it.last_minute.failed = 1, "Requests have timed out at n1"),
+        (|it| it.last_minute.failed = 1, "Requests have failed at n1"),
         (|it| it.recent_leaders = 6, "The cluster has had 6 leaders"),
         (|it| *it = NodeReport { size: 95, quota: Some(100), ..it.clone() }, "The data takes 95 %"),
         (|it| _ = it.gauges.insert("lost".into(), 4), "4 on n1"),
