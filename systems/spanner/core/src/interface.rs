@@ -55,6 +55,9 @@ pub enum Call {
     /// Says whether a full disk refuses new rows, and returns [`Reply::Accepted`]. The node then
     /// merges its files for any garbage.
     LacksRoom(bool),
+    /// Says whether the disk is much slower than those of the other nodes, and returns
+    /// [`Reply::Accepted`]. The node then hands its leaderships over.
+    SlowDisk(bool),
 }
 
 /// The reply to a call.
@@ -183,6 +186,7 @@ impl Display for Call {
             Call::Machine(time) => time.fmt(f),
             Call::Overview => f.write_str("overview"),
             Call::LacksRoom(lacks_room) => write!(f, "lacks room: {lacks_room}"),
+            Call::SlowDisk(is_slow) => write!(f, "slow disk: {is_slow}"),
             Call::Advise(key, advice) => write!(f, "advise {} to {advice}", Key(key)),
         }
     }

@@ -88,7 +88,7 @@ pub enum Attempt {
 pub struct Status {
     pub replicas: u64,
     pub leaders: u64,
-    /// The size of its replicas in MiB, and a bit for each feature that it knows.
+    /// The size of its replicas in MiB, its reach, and a bit for each feature that it knows.
     pub mebibytes: u64,
     /// The oldest time that its clients have recently read.
     pub hold: Option<Timestamp>,
@@ -117,6 +117,42 @@ impl Status {
         | Status::KNOWS_DOWNGRADE
         | Status::KNOWS_LOCALITY
         | Status::KNOWS_STAGING;
+
+    /// The place and the limit of the reach. All versions shift the bits from here on out.
+    const REACH_SHIFT: u32 = 44;
+    const MAX_REACH: u64 = (1 << 10) - 1;
+
+    /// The bit of a sender that does not hear the receiver.
+    const DEAF: u64 = 1 << 54;
+
+    /// The bit of a node whose disk is much slower than the others.
+    const SLOW: u64 = 1 << 55;
+
+    pub(crate) fn with_slow_disk(self, is_slow: bool) -> Status {
+        Status { mebibytes: self.mebibytes | if is_slow { Status::SLOW } else { 0 }, ..self }
+    }
+
+    pub(crate) fn has_slow_disk(&self) -> bool {
+        self.mebibytes & Status::SLOW != 0
+    }
+
+    pub(crate) fn with_reach(self, reach: u64) -> Status {
+        let bits = reach.min(Status::MAX_REACH) << Status::REACH_SHIFT;
+        Status { mebibytes: self.mebibytes | bits, ..self }
+    }
+
+    pub(crate) fn deaf(self) -> Status {
+        Status { mebibytes: self.mebibytes | Status::DEAF, ..self }
+    }
+
+    /// Returns the number of members that the node talks with, or 0 for an earlier release.
+    pub(crate) fn reach(&self) -> u64 {
+        (self.mebibytes >> Status::REACH_SHIFT) & Status::MAX_REACH
+    }
+
+    pub(crate) fn is_deaf(&self) -> bool {
+        self.mebibytes & Status::DEAF != 0
+    }
 
     pub fn bytes(&self) -> u64 {
         (self.mebibytes & !Status::FEATURES) << 20

@@ -196,7 +196,7 @@ impl Replication for Sharding {
     fn state(&self, node: Handle<StoredNode>, _: &Member, config: &Config) -> Running {
         let flags = self.0.clone();
         tokio::spawn(crate::quorums::watch(node.clone()));
-        tokio::spawn(disk::pass_room(node.clone()));
+        tokio::spawn(disk::pass_health(node.clone()));
         if let Some(region) = flags.preferred_region.clone() {
             tokio::spawn(crate::quorums::watch_preference(node.clone(), region));
         }

@@ -2,6 +2,7 @@
 
 mod closing;
 mod files;
+mod fitness;
 mod large_commits;
 mod members;
 mod nearby;
@@ -101,6 +102,12 @@ struct Upkeep {
     has_new_routes: bool,
     /// The tick before which it does not ask for routes again.
     locate_at: Ticks,
+    /// The tick since which another node has been fitter to lead.
+    unfit_since: Option<Ticks>,
+    /// Whether a live node publishes no fitness.
+    has_earlier_release: bool,
+    /// Whether the disk is much slower than those of the others.
+    is_disk_slow: bool,
 }
 
 impl Node {

@@ -12,9 +12,10 @@
 //! A leader hands its role over if it is outside the preferred region, if its node leads two ranges
 //! more than another or stops, or if another replica's node sends nearly all small requests: 48 a
 //! second, for a second. A leader that mostly serves its own node stays there until half a minute
-//! after that ends.
+//! after that ends. A cut link or a slow disk comes before all that; see `fitness.rs`.
 
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use groups::{Group, seat};
 use model::{NodeId, Out};
@@ -131,9 +132,11 @@ impl Node {
                 self.groups.get(id).is_some_and(|it| it.has_caught_up(*node, MAX_SUCCESSOR_LAG));
             *node != me && is_current && self.is_usable(*node)
         });
-        let successor = successors
-            .clone()
-            .min_by_key(|node| (!localities.is_preferred(*node), self.status(*node).leaders));
+        let rank = |node: &NodeId| {
+            let is_preferred = localities.is_preferred(*node);
+            (Reverse(self.fitness(*node)), !is_preferred, self.status(*node).leaders)
+        };
+        let successor = successors.clone().min_by_key(rank);
         if self.status(me).is_stopping {
             return successor.map(Step::HandOver);
         }
@@ -150,6 +153,9 @@ impl Node {
                 Some(Step::Remove(victim))
             };
         }
+        if successor.is_some_and(|node| self.yields_to(node)) {
+            return successor.map(Step::HandOver);
+        }
         match advice {
             Some(Advice::MoveTo(node)) => {
                 return self.candidates(voters).find(|it| *it == node).map(Step::Add);
@@ -162,9 +168,11 @@ impl Node {
         if let Some(candidate) = self.next_replica(voters, slack) {
             return Some(Step::Add(candidate));
         }
+        let successors = successors.filter(|node| self.fitness(*node) >= self.fitness(me));
         let is_preferred = localities.is_preferred(me);
-        if !is_preferred && successor.is_some_and(|node| localities.is_preferred(node)) {
-            return successor.map(Step::HandOver);
+        let preferred = successors.clone().filter(|node| localities.is_preferred(*node));
+        if !is_preferred && let Some(node) = preferred.min_by_key(rank) {
+            return Some(Step::HandOver(node));
         }
         // A node of unknown locality may be outside the preferred region, and give the range back.
         let peers = successors.filter(|node| !is_preferred || localities.is_preferred(*node));
@@ -271,7 +279,7 @@ impl Node {
     }
 
     /// Returns whether a member can take a replica or a leadership now.
-    fn is_usable(&self, node: NodeId) -> bool {
+    pub(super) fn is_usable(&self, node: NodeId) -> bool {
         self.groups.is_live(node)
             && self.statuses.get(&node).is_some_and(|status| !status.is_stopping)
             && !self.is_retired(node)

@@ -247,6 +247,10 @@ impl Node {
                 self.store.lacks_room = lacks_room;
                 Reply::Accepted
             }
+            Call::SlowDisk(is_slow) => {
+                self.upkeep.is_disk_slow = is_slow;
+                Reply::Accepted
+            }
             Call::Advise(key, advice) => {
                 if let Some(route) = self.local.routes.find(&key) {
                     // Harmless to forget: it may be lost anyway.

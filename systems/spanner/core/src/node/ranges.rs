@@ -115,6 +115,7 @@ impl Node {
         let (now, retry) = (self.local.now, self.local.settings.retry.max(1));
         self.engine.tick();
         self.publish_status(out);
+        self.tick_fitness(out);
         if now >= self.upkeep.locate_at && mem::take(&mut self.gateway.needs_routes) {
             self.upkeep.locate_at = now + LOCATE_TICKS;
             self.broadcast(&Message::Locate, out);
@@ -201,7 +202,9 @@ impl Node {
             hold: self.gateway.hold(),
             // A node whose disk fails gives its leaderships away too, and gets none.
             is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.engine.is_stuck(),
-        };
+        }
+        .with_reach(self.count_reach())
+        .with_slow_disk(self.upkeep.is_disk_slow);
         let has_changed = self.statuses.insert(self.local.me, status) != Some(status);
         let is_due = self.local.now.is_multiple_of(self.local.settings.retry.max(1));
         if is_due {
@@ -209,7 +212,11 @@ impl Node {
             self.member.set_regions(self.local.localities.regions());
         }
         if has_changed || is_due {
-            self.broadcast(&Message::Status(status), out);
+            for peer in self.groups.peers() {
+                let status = if self.groups.is_live(peer) { status } else { status.deaf() };
+                // Harmless to forget: it is repeated.
+                out.send(peer, Message::Status(status));
+            }
         }
     }
 

@@ -9,6 +9,12 @@ use crate::interface::{Call, Overview, Record, Reply};
 /// The waits for locks in an overview.
 const MAX_WAITS: usize = 1000;
 
+/// A node counts as full with less than this share of its limit left. It refuses the transaction
+/// that would exceed the limit, so it never quite reaches that.
+const FULL_DIVISOR: u64 = 100;
+
+const MAX_GAUGE: u64 = i64::MAX.unsigned_abs();
+
 impl Served for Node {
     type Call = Call;
     type Reply = Reply;
@@ -19,13 +25,18 @@ impl Served for Node {
         let waits = self.upkeep.busy.iter().filter_map(|id| self.leaders.get(id));
         let waits = waits.map(|leader| leader.waits(&self.local).count() as u64).sum();
         let damaged = self.engine.suspect_count() as u64;
+        let (size, limit) = (self.groups.size(), self.local.settings.max_bytes);
+        let is_full = size >= limit - limit / FULL_DIVISOR;
         let gauges = [
             ("ranges", "The ranges of the cluster.", self.local.routes.all().len() as u64),
             ("replicas", "The replicas on this node.", self.groups.count() as u64),
             ("leaders", "The ranges that it leads.", self.leaders.len() as u64),
             ("ranges_short", "Its ranges that lack a leader or a voter.", self.short_ranges()),
             ("ranges_misplaced", "Those that localities would move.", self.misplaced_ranges()),
-            ("range_bytes", "The size of its replicas.", self.groups.size()),
+            ("range_bytes", "The size of its replicas.", size),
+            ("data_bytes", "The size that counts for its limit.", size),
+            ("max_data_bytes", "The size from which it refuses growth.", limit.min(MAX_GAUGE)),
+            ("data_full", "Whether it refuses growth for that reason.", is_full.into()),
             ("memtable_bytes", "The part of that in memory.", self.store.memory),
             ("file_bytes", "The size of its data files.", self.engine.file_lengths().sum()),
             ("cache_bytes", "The size of their cached blocks.", self.engine.cache().bytes()),

@@ -69,6 +69,16 @@ pub struct World {
     pub sent: u64,
     /// The messages of single ranges' logs.
     pub sent_by_ranges: u64,
+    pub narrow: Option<NarrowLink>,
+}
+
+/// The one link over which a node gets all its packets.
+pub struct NarrowLink {
+    pub node: u16,
+    pub bytes_per_second: u64,
+    /// The bytes so far, and the time at which the last of them leaves.
+    pub bytes: u64,
+    pub busy_until: Moment,
 }
 
 impl Driver<StoredNode> for World {
@@ -117,7 +127,15 @@ impl World {
     fn post(&mut self, packet: (u16, u16, Message), jitter: u64) {
         self.sent += 1;
         let delay = Duration::from_micros(500 + self.random.below(jitter));
-        self.packets.insert((self.now + delay, self.sent), packet);
+        let mut leaves = self.now;
+        if let Some(link) = self.narrow.as_mut().filter(|link| link.node == packet.1) {
+            let bytes = postcard::experimental::serialized_size(&packet.2).unwrap() as u64;
+            let time = Duration::from_nanos(bytes * 1_000_000_000 / link.bytes_per_second);
+            link.bytes += bytes;
+            link.busy_until = link.busy_until.max(self.now) + time;
+            leaves = link.busy_until;
+        }
+        self.packets.insert((leaves + delay, self.sent), packet);
     }
 }
 
@@ -165,6 +183,7 @@ impl Cluster {
             faults,
             sent,
             sent_by_ranges,
+            narrow: None,
         };
         let (nodes, disks, out) =
             (BTreeMap::new(), BTreeMap::new(), Out::new(Choices::Seeded(Random::new(seed))));

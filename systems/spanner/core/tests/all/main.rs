@@ -6,6 +6,7 @@ mod cluster;
 mod commits;
 mod drive;
 mod feed;
+mod impairments;
 mod map;
 mod members;
 mod parts;

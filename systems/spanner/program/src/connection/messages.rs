@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use node::Histogram;
 use spanner_sql::{Canceller, Error, Session, Status, code};
-use spans::Span;
+use spans::{Span, responses};
 use tokio::task::coop::consume_budget;
 use tokio::time::{sleep, timeout};
 
@@ -119,10 +119,19 @@ impl Connection<'_> {
             Ok(message) => {
                 let mut span = self.begin_span(&message);
                 let is_statement = matches!(message, Message::Query(_) | Message::Execute { .. });
+                let operation = match &message {
+                    Message::Query(text) => statement_span::verb(text).unwrap_or("SQL"),
+                    Message::Execute { .. } => "Execute",
+                    _ => responses::OTHER,
+                };
                 let began = Instant::now();
                 let result = span.around(pin!(self.dispatch(message))).await?;
                 if is_statement {
                     self.durations.add(began.elapsed());
+                }
+                // The commit of a statement may fail at its Sync.
+                if is_statement || result.is_err() {
+                    responses::count(operation, statement_span::outcome(&result));
                 }
                 result.inspect_err(|error| span.fail(format_args!("SQLSTATE {}", error.code)))
             }

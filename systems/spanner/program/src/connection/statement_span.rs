@@ -1,6 +1,8 @@
 //! The span of a statement, which continues the `traceparent` in a comment of sqlcommenter.
 
+use spanner_sql::Error;
 use spans::Span;
+use spans::responses::Outcome;
 
 const KEY: &str = "traceparent='";
 
@@ -9,15 +11,32 @@ const VERBS: [&str; 10] = [
     "SELECT", "INSERT", "UPDATE", "DELETE", "BEGIN", "COMMIT", "ROLLBACK", "CREATE", "DROP", "WITH",
 ];
 
+/// The beginnings of the codes that are no fault of a statement: an unknown commit, a full
+/// disk, an unavailable range, an error of the system, and an internal one.
+const FAILURES: [&str; 5] = ["40003", "53100", "57P03", "58", "XX"];
+
 /// Begins the span of a statement with this text.
 pub fn begin(text: &str) -> Span {
     let mut span = Span::server("SQL", traceparent(text).map(str::as_bytes));
     if span.is_recorded() {
-        let first = text.trim_start().split(|letter: char| !letter.is_ascii_alphabetic()).next();
-        let verb = VERBS.iter().find(|verb| first.is_some_and(|it| it.eq_ignore_ascii_case(verb)));
-        verb.inspect(|verb| span.rename(verb));
+        verb(text).inspect(|verb| span.rename(verb));
     }
     span
+}
+
+/// Returns the first word of a statement, if that is a common one.
+pub fn verb(text: &str) -> Option<&'static str> {
+    let first = text.trim_start().split(|letter: char| !letter.is_ascii_alphabetic()).next()?;
+    VERBS.into_iter().find(|verb| first.eq_ignore_ascii_case(verb))
+}
+
+/// Returns how a statement counts in the metrics.
+pub fn outcome(result: &Result<(), Error>) -> Outcome {
+    match result {
+        Ok(()) => Outcome::Ok,
+        Err(error) if FAILURES.iter().any(|it| error.code.starts_with(it)) => Outcome::Failed,
+        Err(_) => Outcome::Rejected,
+    }
 }
 
 /// Returns the value in a comment at the end or at the start of a text.

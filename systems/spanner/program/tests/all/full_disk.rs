@@ -1,6 +1,6 @@
-//! A node whose disk is full.
+//! A node whose disk is full, or whose data has reached its limit.
 
-use testkit::wait_for;
+use testkit::{request_json, wait_for};
 
 use crate::client::Client;
 use crate::{cluster, expect_output, run};
@@ -32,4 +32,19 @@ fn a_restore_needs_room() {
     expect_output(&restore, false, "disk");
     make_room();
     wait_for("room", || run(&restore, "").0.then_some(()));
+}
+
+#[test]
+fn a_node_at_its_data_limit_is_ready_but_unhealthy() {
+    let cluster = cluster(1, &["--max-data-bytes=500000"]);
+    let mut client = Client::new(&cluster.endpoint(0));
+    client.rows("CREATE TABLE t (v text)");
+    for length in [50_000, 2_000] {
+        let insert = format!("INSERT INTO t VALUES (repeat('x', {length}))");
+        while client.query(&insert).responses().starts_with("C:") {}
+    }
+    let admin = format!("127.0.0.1:{}", cluster.base_port() + 2);
+    let get = |request| request_json(&admin, request, &[], "");
+    wait_for("readiness", || get("GET /status")?["problem"].as_null());
+    wait_for("the reason", || get("GET /health")?.to_string().find("has reached its limit"));
 }
