@@ -10,7 +10,7 @@ use commands::system::{
     answer_member_question,
 };
 use dynamo_consistent::{Server, Settings, Store};
-use node::admin::Page;
+use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::joiner::Place;
@@ -84,6 +84,10 @@ impl System for Consistent {
 
     fn page(&self, node: &Handle<ConsistentNode>, _: &Port) -> Option<Page> {
         Some(databases::page(Cluster::Consistent(node.clone())))
+    }
+
+    fn extend_console(&self, content: &mut Content, _: &Handle<ConsistentNode>, port: &Port) {
+        content.pages.push(port.page());
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

@@ -11,7 +11,7 @@ use dynamo::node::Settings;
 use dynamo::request::Consistency;
 use dynamo::roster::{self, Description, Roster, Stage};
 use dynamo_types::eviction::Policy;
-use node::admin::Page;
+use node::admin::{Content, Page};
 use node::peers::Question;
 use node::{Config, Handle, Protocol};
 use replica::Member;
@@ -120,6 +120,10 @@ impl System for Dynamo {
 
     fn page(&self, node: &Handle<RingNode>, _: &Port) -> Option<Page> {
         Some(ring::page(node.clone()))
+    }
+
+    fn extend_console(&self, content: &mut Content, _: &Handle<RingNode>, port: &Port) {
+        content.pages.push(port.page());
     }
 
     fn refusal(reason: &str) -> Vec<u8> {

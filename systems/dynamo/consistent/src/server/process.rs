@@ -179,10 +179,14 @@ impl<O: Order<Command = Ordered>> Server<O> {
         }
     }
 
+    /// Returns whether it refuses the writes that add data.
+    pub(super) fn is_full(&self) -> bool {
+        self.store().size() >= self.settings.max_bytes
+            && self.store().keyspace().count_evictable(self.settings.eviction) == 0
+    }
+
     fn stamp(&self, out: &Out<Self>) -> Stamp {
-        let is_full = self.store().size() >= self.settings.max_bytes
-            && self.store().keyspace().count_evictable(self.settings.eviction) == 0;
-        Stamp { now: self.millis(out), is_full }
+        Stamp { now: self.millis(out), is_full: self.is_full() }
     }
 
     pub(super) fn propose(&mut self, purpose: Purpose, change: Change, out: &mut Out<Self>) {

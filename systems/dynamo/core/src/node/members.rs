@@ -47,6 +47,8 @@ const RANDOM_BITS: u64 = (1 << 35) - 1;
 pub(super) struct Peer {
     /// The random number of its start, since its last heartbeat on this connection.
     pub boot: Option<u64>,
+    /// The number of the start that has announced its stop.
+    pub stopping_boot: Option<u64>,
     pub is_reachable: bool,
     /// The view of its last heartbeat.
     pub view: Option<u64>,
@@ -62,7 +64,7 @@ pub(super) struct Peer {
 }
 
 impl Peer {
-    /// Returns whether it is known to understand all messages.
+    /// Returns whether it is known to understand all messages. Release 4 ignores `Stopping`.
     pub fn is_current(&self) -> bool {
         self.release == Some(Release::Current)
     }
@@ -347,6 +349,7 @@ impl Node {
             self.drive_attempts(out);
             self.drive_operations(out);
         }
+        self.resume_parked(out);
     }
 
     /// Lets the node write, once the others have shown that they know none of its future dots. They

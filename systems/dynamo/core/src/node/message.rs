@@ -89,6 +89,10 @@ pub enum Message {
     Unlinked(Vec<FileId>),
     /// A message about a repair of files, or about a backlog.
     Files(Box<FileMessage>),
+    /// The start of the sender with this number is about to end.
+    Stopping { boot: u64 },
+    /// The answer: the sender has no write at that start, and sends it no further requests.
+    Released { boot: u64 },
 }
 
 /// One attempt to have a request executed.
@@ -199,6 +203,8 @@ impl Display for Message {
             Message::Transfer(message) => write!(f, "{message}"),
             Message::Unlinked(files) => write!(f, "Unlinked {} files", files.len()),
             Message::Files(message) => write!(f, "{message}"),
+            Message::Stopping { .. } => f.write_str("Stopping"),
+            Message::Released { .. } => f.write_str("Released"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

@@ -11,7 +11,8 @@
 //! | primary | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
 //! | holder of a large key | `transfers/` | sends and merges it in parts |
 //! | owner of files | `files/` | keeps in files the keys that exceed its memory |
-//! | member | `members.rs`, `removal.rs` | gossips the roster, and detects failures |
+//! | member | `members.rs`, `removal.rs`, `stopping.rs` | gossips the roster, detects failures,
+//! and stops in order |
 //!
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
 //! Redis. Otherwise it has several, and their writes merge.
@@ -58,6 +59,7 @@ mod replicas;
 mod rivals;
 mod scripts;
 mod serving;
+mod stopping;
 mod transfers;
 mod unfinished;
 mod unsendable;
@@ -211,6 +213,7 @@ pub struct Node {
     /// The requests of its clients, by the tags of their attempts.
     attempts: BTreeMap<u64, origin::Attempt>,
     gathering: gathering::Gathering,
+    stops: stopping::Stops,
     fences: fences::PendingFences,
     grace: grace::GracePeriods,
     unfinished: unfinished::UnfinishedWrites,
@@ -257,6 +260,7 @@ impl Node {
             script_time: Duration::ZERO,
             fences: fences::PendingFences::new(settings.batch),
             gathering: gathering::Gathering::default(),
+            stops: stopping::Stops::default(),
             grace: grace::GracePeriods::default(),
             unfinished: unfinished::UnfinishedWrites::default(),
             settings,

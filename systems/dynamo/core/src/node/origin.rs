@@ -74,7 +74,7 @@ pub(super) struct Accepted {
 
 impl Node {
     /// Begins the request of a client.
-    pub(super) fn submit(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
+    pub(super) fn begin_call(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
         let attempt = Attempt { arrival: self.next_number(), ..self.attempt(Some(call)) };
         if request.action.writes() {
             self.unfinished.add(&request.key, attempt.arrival);
@@ -88,6 +88,7 @@ impl Node {
     /// Abandons the calls below a number, for which no client waits any more.
     pub(super) fn forget(&mut self, before: u64) {
         self.grace.forget(before);
+        self.stops.forget(before);
         let old = self.attempts.iter().filter(|(_, it)| it.call.is_some_and(|call| call < before));
         for tag in Vec::from_iter(old.map(|(tag, _)| *tag)) {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };
@@ -95,6 +96,14 @@ impl Node {
             self.end_write(&attempt, false);
             self.abandon(&attempt);
         }
+    }
+
+    /// Returns whether a write of this node waits for one of some coordinators, or for its turn.
+    pub(super) fn awaits_write(&self, is_chosen: impl Fn(NodeId) -> bool) -> bool {
+        self.attempts.values().any(|attempt| {
+            let writes = attempt.request.as_ref().is_some_and(|request| request.action.writes());
+            attempt.held.is_some() || (writes && is_chosen(attempt.coordinator.0))
+        })
     }
 
     /// Replies to a call once all that this node has saved is durable.

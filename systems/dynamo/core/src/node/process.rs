@@ -66,14 +66,66 @@ impl Process for Node {
                 self.note_foreigner(cluster, member, out)
             }
             Input::Transfer(_) => {}
-            Input::Stop => out.indicate(Output::Exit(Exit::Stopped)),
+            Input::Stop => self.begin_stop(out),
         }
+        self.advance_stops(out);
         self.evict(out);
     }
 
     fn message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         self.begin_step(out);
         self.submit_gathered(out);
+        self.take_message(from, message, out);
+        self.advance_stops(out);
+        self.evict(out);
+    }
+
+    fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        self.begin_step(out);
+        self.submit_gathered(out);
+        match timer {
+            Timer::Accrual(timer) => self.with_accrual(out, |it, out| it.timer(timer, out)),
+            Timer::Swim(timer) => self.with_swim(out, |it, out| it.timer(timer, out)),
+            Timer::Job => {}
+            Timer::Tick => {
+                self.ticks += 1;
+                out.set(Timer::Tick, self.settings.tick..self.settings.tick);
+                self.tick_member(out);
+                self.tick_copies(out);
+                self.tick_clock(out);
+                self.tick_faults(out);
+                self.tick_rivals();
+                self.tick_replicas();
+                self.tick_transfers(out);
+                self.tick_unsendable();
+                self.tick_remains();
+                self.script_time = Duration::ZERO;
+                self.tick_files(out);
+                self.tick_attempts(out);
+                self.tick_operations(out);
+                self.delete_expired(out);
+                self.evictions.renew();
+                self.evict(out);
+                self.tick_exchanges(out);
+                self.with_relay(out, Relay::tick);
+                self.has_caught_up = self.is_caught_up();
+                self.ask_for_releases(out);
+                self.advance_stops(out);
+            }
+        }
+    }
+
+    fn flush(&mut self, out: &mut Out<Self>) {
+        if !self.gathering.is_empty() {
+            self.begin_step(out);
+            self.submit_gathered(out);
+            self.evict(out);
+        }
+    }
+}
+
+impl Node {
+    fn take_message(&mut self, from: NodeId, message: Message, out: &mut Out<Self>) {
         let is_member = from == self.me || self.peers.contains_key(&from);
         match message {
             Message::Members(roster) => self.merge_roster(from, roster, out),
@@ -138,53 +190,11 @@ impl Process for Node {
             Message::Transfer(message) => self.take_transfer(from, *message, out),
             Message::Files(message) => self.take_file_message(from, *message, out),
             Message::Unlinked(files) => self.remove_files(from, files),
-        }
-        self.evict(out);
-    }
-
-    fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
-        self.begin_step(out);
-        self.submit_gathered(out);
-        match timer {
-            Timer::Accrual(timer) => self.with_accrual(out, |it, out| it.timer(timer, out)),
-            Timer::Swim(timer) => self.with_swim(out, |it, out| it.timer(timer, out)),
-            Timer::Job => {}
-            Timer::Tick => {
-                self.ticks += 1;
-                out.set(Timer::Tick, self.settings.tick..self.settings.tick);
-                self.tick_member(out);
-                self.tick_copies(out);
-                self.tick_clock(out);
-                self.tick_faults(out);
-                self.tick_rivals();
-                self.tick_replicas();
-                self.tick_transfers(out);
-                self.tick_unsendable();
-                self.tick_remains();
-                self.script_time = Duration::ZERO;
-                self.tick_files(out);
-                self.tick_attempts(out);
-                self.tick_operations(out);
-                self.delete_expired(out);
-                self.evictions.renew();
-                self.evict(out);
-                self.tick_exchanges(out);
-                self.with_relay(out, Relay::tick);
-                self.has_caught_up = self.is_caught_up();
-            }
+            Message::Stopping { boot } => self.note_stop(from, boot),
+            Message::Released { boot } => self.note_release(from, boot),
         }
     }
 
-    fn flush(&mut self, out: &mut Out<Self>) {
-        if !self.gathering.is_empty() {
-            self.begin_step(out);
-            self.submit_gathered(out);
-            self.evict(out);
-        }
-    }
-}
-
-impl Node {
     fn note_clock(&mut self, from: NodeId, reading: ClockReading) {
         self.store.observe(reading.micros);
         self.peers.entry(from).and_modify(|peer| peer.clock = Some(reading));

@@ -177,6 +177,11 @@ impl Cluster {
         self.step(node, Node::start);
     }
 
+    /// Asks a node to stop. It runs on after its exit, until the test disconnects it.
+    pub fn ask_to_stop(&mut self, node: NodeId) {
+        self.step(node, |it, out| it.request(Input::Stop, out));
+    }
+
     /// Replaces the log of a node by a checkpoint.
     pub fn checkpoint(&mut self, node: NodeId) {
         self.frames.retain(|(owner, _)| *owner != node);

@@ -27,6 +27,7 @@ mod ring;
 mod rivals;
 mod scripts;
 mod sharing;
+mod stops;
 mod stored;
 
 pinned::tests!(dynamo::lab::entries());

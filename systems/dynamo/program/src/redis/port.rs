@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use commands::system::ClientThreads;
 use node::Config;
+use node::admin::Page;
 use node::peers::Question;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -16,6 +17,7 @@ use super::cluster::Cluster;
 use super::connection;
 use super::departures::{Departures, Turn};
 use super::front::{Front, Options};
+use super::monitoring::page;
 use super::peer_port;
 use super::registry::Socket;
 
@@ -51,6 +53,11 @@ impl Port {
         let front = Arc::new(Front::new(cluster, options, &config.data));
         let config = Arc::new(config.clone());
         Port { front, config, threads: ClientThreads::start(threads, STACK_BYTES), departures }
+    }
+
+    /// Returns the page of the console about the commands of its clients.
+    pub fn page(&self) -> Page {
+        page::page(self.front.clone())
     }
 
     /// Takes a question at the peer port about which the users decide, and returns any other.

@@ -10,6 +10,7 @@ mod full_disk;
 mod gauges;
 mod interchange;
 mod members;
+mod monitoring;
 mod mutants;
 mod notifications;
 mod parsers;

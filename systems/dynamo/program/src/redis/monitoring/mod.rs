@@ -1,9 +1,11 @@
-//! What operators and their tools see of a node: `INFO`, `CONFIG`, `SLOWLOG` and `LATENCY`.
+//! What operators and their tools see of a node: `INFO`, `CONFIG`, `SLOWLOG`, `LATENCY`, and a
+//! page of the console.
 
 pub mod config;
 pub mod hazards;
 pub mod info;
 pub mod latency;
+pub mod page;
 mod process;
 pub mod settings;
 pub mod slowlog;

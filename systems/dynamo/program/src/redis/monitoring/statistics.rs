@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use dynamo_types::Reply;
 use hdrhistogram::Histogram;
+use node::responses::{self, Outcome};
 
 use crate::redis::catalog::{self, Entry};
 
@@ -96,6 +97,7 @@ impl Statistics {
             recorded.expect("The histogram grows as needed.");
         }
         self.count_error(reply);
+        responses::count(&entry.name, outcome(reply));
     }
 
     /// Counts a command that was refused before it ran.
@@ -104,6 +106,7 @@ impl Statistics {
             self.commands[entry.id].rejected += 1;
         }
         self.count_error(error);
+        responses::count(entry.map_or(responses::OTHER, |entry| &entry.name), outcome(error));
     }
 
     /// Counts the hits and misses that the reply to a read of `keys` keys shows.
@@ -163,5 +166,14 @@ impl Statistics {
         if self.errors.len() < MAX_ERROR_CODES || self.errors.contains_key(code) {
             *self.errors.entry(code.into()).or_default() += 1;
         }
+    }
+}
+
+fn outcome(reply: &Reply) -> Outcome {
+    const FAILURES: [&str; 4] = ["NOREPLICAS ", "TRYAGAIN ", "UNKNOWN ", "OOM "];
+    match reply {
+        Reply::Error(text) if FAILURES.iter().any(|code| text.starts_with(code)) => Outcome::Failed,
+        Reply::Error(_) => Outcome::Rejected,
+        _ => Outcome::Ok,
     }
 }

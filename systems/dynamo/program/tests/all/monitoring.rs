@@ -1,0 +1,32 @@
+//! What the admin port says about the commands of clients, and about the limit of the data.
+
+use testkit::{Cluster, wait_for};
+
+use crate::PROGRAM;
+use crate::connection::Connection;
+
+fn get(cluster: &Cluster, path: &str) -> String {
+    let mut admin = Connection::to(&format!("127.0.0.1:{}", cluster.base_port() + 2));
+    admin.send(&format!("GET {path} HTTP/1.0\r\nhost: localhost\r\n"));
+    std::io::read_to_string(admin.0).unwrap()
+}
+
+#[test]
+fn a_full_node_counts_its_refusals_as_failures_and_is_unhealthy() {
+    for mode in [&[][..], &["--consistent"]] {
+        let flags = [mode, &["--max-data-bytes=100000"]].concat();
+        let cluster = Cluster::prepared(PROGRAM, 1, &flags, |_| {});
+        let mut client = Connection::new(&cluster, 0);
+        client.wait_for("setrange large 200000 x", "200001");
+        client.expect(&[("append large x", "OOM"), ("lpop large", "WRONGTYPE")]);
+        client.expect(&[("strlen large", "200001"), ("exists missing", "0")]);
+        let metrics = get(&cluster, "/metrics");
+        for (operation, outcome) in [("append", "failed"), ("lpop", "rejected"), ("strlen", "ok")] {
+            let line = format!("{{operation=\"{operation}\",outcome=\"{outcome}\"}} 1\n");
+            assert!(metrics.contains(&line), "{line}{metrics}");
+        }
+        wait_for("the reason", || get(&cluster, "/health").find("has reached its limit"));
+        let page = get(&cluster, "/commands");
+        assert!(page.contains("50.0 % of 2 reads") && page.contains("<td>strlen"), "{page}");
+    }
+}
