@@ -126,6 +126,7 @@ impl Running {
         running.step(|agent, out| agent.start(out));
         running.threads.api.spawn(shared::follow(running.clone()));
         running.threads.api.spawn(shared::watch_size(running.clone()));
+        running.threads.api.spawn(shared::watch_nodes(running.clone()));
         running
     }
 

@@ -199,7 +199,7 @@ impl Serve {
         tokio::spawn(dns::serve_udp(running.clone(), queries));
         tokio::spawn(dns::serve_tcp(running.clone(), resolvers));
         tokio::spawn(api::serve(running.clone(), clients, access));
-        let console = super::console::Console::new(http, !self.access.needs_certificates());
+        let console = super::console::Console::new(http, &self.access);
         tokio::spawn(admin::serve(running.clone(), operators, console));
         let systemd = Systemd::from_environment(self.with_parent);
         tokio::spawn(report_ready(running.clone(), systemd.clone()));

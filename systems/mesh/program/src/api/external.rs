@@ -24,7 +24,7 @@ pub fn registration(body: &[u8], datacenter: &str) -> Result<Registration, Refus
         ..Node::default()
     };
     if node.address.is_empty() && !keeps_node {
-        return Err(Refusal::of_store("Must provide address if SkipNodeUpdate is not set".into()));
+        return Err(Refusal::objection("Must provide address if SkipNodeUpdate is not set".into()));
     }
     let instance = fields.take("Service")?.map(instance).transpose()?;
     let mut values = fields.usual::<Vec<Value>>("Checks")?;
@@ -55,7 +55,7 @@ pub async fn change(running: &Running, request: Request) -> Result<(), Refusal> 
         upgrade::require(running, upgrade::Feature::Nodes, "an external node")?;
     }
     match running.shared.perform(request).await.map_err(Refusal::of_store)? {
-        (_, shared::Reply::Invalid(why)) => Err(Refusal::of_store(why)),
+        (_, shared::Reply::Invalid(why)) => Err(Refusal::objection(why)),
         (revision, _) => {
             running.shared.reach(revision).await;
             Ok(())
@@ -69,7 +69,7 @@ fn open(body: &[u8], datacenter: &str) -> Result<(Fields, String), Refusal> {
     if fields.take::<String>("Datacenter")?.is_some_and(|it| !it.eq_ignore_ascii_case(datacenter)) {
         return Err(format!("the Datacenter can only be {datacenter}").into());
     }
-    let name = fields.take("Node")?.ok_or(Refusal::of_store("Must provide node".into()))?;
+    let name = fields.take("Node")?.ok_or(Refusal::objection("Must provide node".into()))?;
     Ok((fields, name))
 }
 

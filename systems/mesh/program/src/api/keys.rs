@@ -83,7 +83,7 @@ pub async fn write(
     let failure =
         queues.transact(running, vec![operation]).await?.err().and_then(|mut it| it.pop());
     match failure {
-        Some(Failure { why, is_invalid: true, .. }) => Err(Refusal::of_store(why)),
+        Some(Failure { why, is_invalid: true, .. }) => Err(Refusal::objection(why)),
         failure => Ok(reply::json(200, &failure.is_none().into(), is_pretty)),
     }
 }

@@ -37,7 +37,7 @@ use net::tls::Acceptor;
 use net::{LimitedPort, Token};
 use node::tls::Credentials;
 use percent_encoding::percent_decode_str;
-use spans::Span;
+use spans::{Span, responses};
 use tokio::time::timeout;
 
 use crate::agent::Running;
@@ -147,6 +147,9 @@ async fn answer(context: Arc<Context>, request: Request<Incoming>) -> Reply {
     let caller = request.headers().get(spans::HEADER).map(HeaderValue::as_bytes);
     let mut span = Span::server(name, caller);
     let response = span.around(pin!(respond(&context, request))).await;
+    // The status of a reply may describe the health of a service.
+    let outcome = response.as_ref().err().map_or(responses::Outcome::Ok, Refusal::outcome);
+    responses::count(name, outcome);
     let response = response.unwrap_or_else(Refusal::into_reply);
     if is_change {
         counts.durations.add(began.elapsed());

@@ -6,11 +6,15 @@ use hyper::Response;
 use hyper::header::HeaderValue;
 use net::http::{JSON, TEXT, response};
 use serde_json::Value;
+use spans::responses::Outcome;
 
 use crate::agent::Running;
 
 /// A response. Many can share one body.
 pub type Reply = Response<Full<Bytes>>;
+
+/// Stands for the status 500 where the request is at fault.
+const OBJECTION: u16 = 0;
 
 /// The status of a response that is no success, and a sentence that says why.
 #[derive(Clone)]
@@ -23,13 +27,27 @@ impl From<String> for Refusal {
 }
 
 impl Refusal {
-    /// Returns a failure of the store, or its objection. Consul's clients know both by this status.
+    /// Returns a failure of the store.
     pub fn of_store(why: String) -> Refusal {
         Refusal(500, why)
     }
 
+    /// Returns an objection to a request that Consul's clients know by the status of a failure.
+    pub fn objection(why: String) -> Refusal {
+        Refusal(OBJECTION, why)
+    }
+
+    /// Returns how it counts in the metrics.
+    pub fn outcome(&self) -> Outcome {
+        match self.0 {
+            500 | 503 => Outcome::Failed,
+            _ => Outcome::Rejected,
+        }
+    }
+
     pub fn into_reply(self) -> Reply {
-        bytes(self.0, TEXT, (self.1 + "\n").into())
+        let status = if self.0 == OBJECTION { 500 } else { self.0 };
+        bytes(status, TEXT, (self.1 + "\n").into())
     }
 }
 

@@ -47,12 +47,12 @@ pub async fn create(running: &Running, body: &[u8]) -> Result<Value, Refusal> {
         if needs_liveness && !has_liveness && agent.is_agent(&session.node) {
             session.node_checks.push(LIVENESS.into());
         }
-        agent.admit(session).map_err(Refusal::of_store)
+        agent.admit(session).map_err(Refusal::objection)
     })?;
     let id = new_id();
     let performed = running.shared.perform(Request::Create(id.clone(), session)).await;
     match performed.map_err(Refusal::of_store)? {
-        (_, shared::Reply::Invalid(why)) => Err(Refusal::of_store(why)),
+        (_, shared::Reply::Invalid(why)) => Err(Refusal::objection(why)),
         // The agent must know the session, or a check could fail and recover unnoticed.
         (revision, _) if running.shared.reach(revision).await => Ok(json!({ "ID": id })),
         _ => Err(Refusal::of_store("this agent cannot follow the store".into())),
@@ -102,7 +102,7 @@ pub fn read(body: &[u8]) -> Result<Definition, Refusal> {
     let deletes = match fields.usual::<String>("Behavior")?.as_str() {
         "" | "release" => false,
         "delete" => true,
-        other => return Err(Refusal::of_store(format!("Invalid Behavior setting '{other}'"))),
+        other => return Err(Refusal::objection(format!("Invalid Behavior setting '{other}'"))),
     };
     let mut service_checks = Vec::new();
     for value in fields.usual::<Vec<Value>>("ServiceChecks")? {
@@ -121,7 +121,7 @@ pub fn read(body: &[u8]) -> Result<Definition, Refusal> {
         service_checks,
         lock_delay: lock_delay(fields.take("LockDelay")?)?,
         deletes,
-        ttl: ttl(fields.usual("TTL")?).map_err(Refusal::of_store)?,
+        ttl: ttl(fields.usual("TTL")?).map_err(Refusal::objection)?,
         lease: None,
     };
     // As in Consul, only the parameter `dc` chooses the datacenter.

@@ -10,7 +10,7 @@ use testkit::{Cluster, Collector, Running, free_ports, wait_for};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-mesh");
 
-const TOKEN: &str = "0123456789abcdef";
+pub const TOKEN: &str = "0123456789abcdef";
 
 pub struct Agent {
     pub process: Running,

@@ -2,6 +2,7 @@
 //! agent need `synod-etcd` beside the program, as after a build of the workspace, or on the PATH.
 
 mod agent;
+mod console;
 mod formats;
 mod keys;
 mod moved;

@@ -52,8 +52,9 @@ function showHistory(history) {
     plot("Agents", period, series(["alive", "suspected", "failed"]), count));
 }
 
-function checkItem({ name, notes, health, output }) {
-  return make("div", { className: "check" }, stateLabel(health), ` ${name} `, make("small", {}, notes),
+function checkItem({ name, notes, health, output, of_node }) {
+  const remarks = [of_node && "a check of its node", notes].filter(Boolean).join(": ");
+  return make("div", { className: "check" }, stateLabel(health), ` ${name} `, make("small", {}, remarks),
     output ? make("pre", {}, make("code", {}, output)) : "");
 }
 
@@ -95,10 +96,37 @@ async function showService(name) {
   update(element("instances"), ...instances.map(instanceItem));
 }
 
+const keysLink = (prefix, text) => make("a", { href: `#keys/${encodeURIComponent(prefix)}` }, text);
+
+/** The directory that is shown. A listing reads all names below it, so it is not repeated. */
+let listed;
+
+async function showKeys(prefix) {
+  if (listed === prefix) return;
+  const parts = prefix.match(/[^/]*\/|[^/]+/g) ?? [];
+  element("directory").replaceChildren(keysLink("", "all keys"),
+    ...parts.flatMap((part, index) => [" › ", keysLink(parts.slice(0, index + 1).join(""), part)]));
+  let directory;
+  try {
+    directory = await getJson(`keys?${encodeURIComponent(prefix)}`);
+  } catch (error) {
+    if (error.cause !== 403) throw error;
+    directory = { error: error.message };
+  }
+  const { rows = [], count: all, error } = directory;
+  fillTable(element("keys"), ["key", "#bytes", "locked by"], rows.map(({ key, is_directory, bytes, holder }) =>
+    (is_directory ? [keysLink(key, key), "", ""] : [key, count(bytes), holder ?? ""])));
+  const shown = all > rows.length ? `These are the first ${rows.length} of ${count(all)} names. ` : "";
+  element("keys-remark").textContent = error ?? `${shown}Reload the page to read them again.`;
+  if (!error) listed = prefix;
+}
+
 async function refresh() {
   const state = await getJson("status");
   showOverall(state);
   if (view() === "service") return showService(decodeURIComponent(location.hash.slice("#service/".length)));
+  if (view() === "keys") return showKeys(decodeURIComponent(location.hash.slice("#keys/".length)));
+  listed = undefined;
   showServices(state.services);
   showMembers(state.members);
   showHistory(await getJson("history"));

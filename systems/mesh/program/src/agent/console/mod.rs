@@ -1,5 +1,7 @@
 //! The console of an agent: the problems of the mesh, its services, and their checks.
 
+pub mod keys;
+
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -7,7 +9,7 @@ use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 
 use mesh::gossip::State;
-use mesh::{Agent, Health, Located};
+use mesh::{Agent, Check, Health, Located};
 use node::admin::Severity::{Critical, Notice, Warning};
 use node::admin::{Finding, console, millis, quote};
 use node::request_queue::lock;
@@ -15,6 +17,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::Running;
+use crate::api::AccessFlags;
 
 /// The time between two records of the history, and the records of an hour.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -32,13 +35,20 @@ pub struct Console {
     api: SocketAddr,
     /// Whether anybody may query that API. Otherwise the console shows only what DNS tells.
     is_api_open: bool,
+    /// Whether anybody may read its keys.
+    pub shows_keys: bool,
     /// The instances by their health and the members by their state, oldest first.
     history: Mutex<VecDeque<Value>>,
 }
 
 /// Returns the page.
 pub fn page() -> String {
-    console::frame("mesh", &[("Overview", "#")], include_str!("mesh.html"), include_str!("mesh.js"))
+    console::frame(
+        "mesh",
+        &[("Overview", "#"), ("Keys", "#keys")],
+        include_str!("mesh.html"),
+        include_str!("mesh.js"),
+    )
 }
 
 /// Returns the instances of a service that pass, that warn, and that are critical.
@@ -49,8 +59,9 @@ pub fn count(agent: &Agent, service: &str) -> [usize; 3] {
 }
 
 impl Console {
-    pub fn new(api: SocketAddr, is_api_open: bool) -> Console {
-        Console { api, is_api_open, history: Mutex::default() }
+    pub fn new(api: SocketAddr, access: &AccessFlags) -> Console {
+        let is_api_open = !access.needs_certificates();
+        Console { api, is_api_open, shows_keys: !access.has_logins(), history: Mutex::default() }
     }
 
     /// Records the state of the whole mesh, forever.
@@ -74,8 +85,14 @@ impl Console {
         json!({ "to": to, "step": INTERVAL.as_millis() as u64, "points": *lock(&self.history) })
     }
 
-    /// Returns the problems, the worst first. They name only services and agents.
-    pub fn findings(&self, agent: &Agent, obstacle: Option<&str>) -> Vec<Finding> {
+    /// Returns the problems, the worst first. They name only services, agents, and the `silent`
+    /// nodes of the store.
+    pub fn findings(
+        &self,
+        agent: &Agent,
+        obstacle: Option<&str>,
+        silent: &[String],
+    ) -> Vec<Finding> {
         let api = quote(&self.api.to_string());
         let mut findings = Vec::new();
         if let Some(why) = obstacle {
@@ -86,6 +103,11 @@ impl Console {
             let advice = "The agent answers from its copy, but changes wait. Look at etcd:";
             let finding = Finding::new(Critical, format!("etcd fails: {why}."));
             findings.push(finding.suggest(advice, "synod-etcd top STORE"));
+        } else if !silent.is_empty() {
+            let summary = format!("Nodes of etcd do not answer: {}.", silent.join(", "));
+            let advice = "Changes stop if it loses its majority. On their machines:";
+            let finding = Finding::new(Warning, summary);
+            findings.push(finding.suggest(advice, "systemctl start synod-etcd"));
         }
         let failed = agent.gossip().members().filter(|(_, state)| *state == State::Failed);
         let failed = failed.map(|(member, _)| {
@@ -129,12 +151,19 @@ impl Console {
             "port": instance.port, "health": located.health.name(),
         });
         if self.is_api_open {
-            let checks = instance.checks.iter().map(|check| {
+            let describe = |check: &Check, is_of_node: bool| {
                 json!({
                     "name": check.definition.name, "notes": check.definition.notes,
-                    "health": check.health.name(), "output": check.output,
+                    "health": check.health.name(), "output": check.output, "of_node": is_of_node,
                 })
-            });
+            };
+            let of_node: Vec<&Check> = if located.external.is_some() {
+                agent.shared().nodes().get(located.agent).iter().flat_map(|it| &it.checks).collect()
+            } else {
+                agent.catalog().of_node(located.agent).flat_map(|it| &it.checks).collect()
+            };
+            let own = instance.checks.iter().map(|check| describe(check, false));
+            let checks = of_node.into_iter().map(|check| describe(check, true)).chain(own);
             json["id"] = json!(instance.id);
             json["tags"] = json!(instance.tags);
             json["checks"] = checks.collect();

@@ -40,6 +40,9 @@ const DENIED_PAUSE: Duration = Duration::from_secs(10);
 /// The time between two looks at the size of the store.
 const SIZE_INTERVAL: Duration = Duration::from_secs(600);
 
+/// The time between two probes of the store's nodes.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
 /// The agent's access to the shared state.
 pub struct Shared {
     pub pool: Pool,
@@ -200,6 +203,14 @@ pub async fn watch_size(running: Arc<Running>) {
             );
         }
         sleep(SIZE_INTERVAL).await;
+    }
+}
+
+/// Probes the nodes of the store. All other calls go to one node, and miss the loss of another.
+pub async fn watch_nodes(running: Arc<Running>) {
+    loop {
+        sleep(PROBE_INTERVAL).await;
+        running.shared.pool.probe_nodes().await;
     }
 }
 

@@ -31,17 +31,24 @@ pub struct Pool {
     contact: Mutex<Instant>,
     /// The client address of the leader, if the last search has found one.
     leader: Mutex<Option<String>>,
+    /// A client for each node alone, so that a probe moves no other call.
+    probes: Vec<Client>,
+    /// The addresses of the nodes that have not answered their last probe.
+    silent: Mutex<Vec<String>>,
 }
 
 impl Pool {
     /// Returns a pool that begins at the node with this index.
     pub fn new(store: &Store, node: usize) -> Pool {
+        let probe = |node| Client::new([store.link(node)].into_iter(), 0);
         Pool {
             layout: Layout(format!("{}.shared/", store.root.trim_end_matches('/'))),
             max_silence: store.max_silence,
             client: Client::new((0..store.nodes.len()).map(|node| store.link(node)), node),
             contact: Mutex::new(Instant::now()),
             leader: Mutex::default(),
+            probes: (0..store.nodes.len()).map(probe).collect(),
+            silent: Mutex::default(),
         }
     }
 
@@ -100,6 +107,28 @@ impl Pool {
         let request = &pb::RangeRequest { key: key.to_string().into(), ..Default::default() };
         let read = self.client.try_each(|link| async move { link.call(request, TIMEOUT).await });
         Ok(read.await?.header.map_or(0, |it| it.revision as u64))
+    }
+
+    /// Asks each node whether it runs. A refusal shows that too.
+    pub async fn probe_nodes(&self) {
+        let mut silent = Vec::new();
+        for client in &self.probes {
+            let probe = |link: Arc<Link>| async move {
+                match link.call(&pb::StatusRequest {}, TIMEOUT).await {
+                    Err(why @ Failure::Broken(_)) => Err(why),
+                    _ => Ok(()),
+                }
+            };
+            if client.try_each(probe).await.is_err() {
+                silent.push(client.current().address().to_string());
+            }
+        }
+        *lock(&self.silent) = silent;
+    }
+
+    /// Returns the addresses of the nodes that the last probes have not reached.
+    pub fn silent_nodes(&self) -> Vec<String> {
+        lock(&self.silent).clone()
     }
 
     /// Returns the size of the store and its quota, in bytes.
