@@ -17,6 +17,7 @@ use nfs::{Call, Counts, Effect, Gateway, MAX_TRANSFER, Rejection, Settings, User
 use node::request_queue::lock;
 use rpc_runtime::{Caller, Credential, Refusal};
 use spans::Span;
+use spans::responses::{self, Outcome};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, Semaphore, oneshot};
 use xdr::Encoded;
@@ -135,17 +136,18 @@ impl Driver {
             let driver = self.clone();
             _ = self.runtime.spawn_blocking(move || driver.access.learn(client, &driver)).await;
         }
-        let mut span = Span::server("MOUNT", None);
-        if span.is_recorded() && caller.program != MOUNT_PROGRAM {
-            span.rename(match (caller.program, caller.version) {
-                (NFS_PROGRAM, NFS_V3) => nfs::procedure_name(caller.procedure),
-                (NFS_PROGRAM, _) => "COMPOUND",
-                (ACL_PROGRAM, _) => "ACL",
-                _ => "LOCK",
-            });
-        }
+        let name = match (caller.program, caller.version) {
+            (MOUNT_PROGRAM, _) => "MOUNT",
+            (NFS_PROGRAM, NFS_V3) => nfs::procedure_name(caller.procedure),
+            (NFS_PROGRAM, _) => "COMPOUND",
+            (ACL_PROGRAM, _) => "ACL",
+            _ => "LOCK",
+        };
+        let mut span = Span::server(name, None);
         let answer = span.run(|| self.call(caller, arguments)).await;
-        answer.unwrap_or(Err(Rejection::Unknown)).inspect_err(|why| {
+        let answer = answer.unwrap_or(Err(Rejection::Unknown));
+        responses::count(name, outcome(caller.program, &answer));
+        answer.inspect_err(|why| {
             span.fail(match why {
                 Rejection::NoProcedure => "the program has no such procedure",
                 Rejection::Garbage => "the arguments are malformed",
@@ -269,5 +271,25 @@ fn watch(driver: &Weak<Driver>) {
         }
         drop(driver);
         std::thread::park_timeout(INTERVAL);
+    }
+}
+
+/// Returns how an answer counts in the metrics. A result of NFS begins with its status.
+fn outcome(program: u32, answer: &Result<Encoded, Rejection>) -> Outcome {
+    const IO: u32 = 5;
+    const NO_SPACE: u32 = 28;
+    const SERVER_FAULT: u32 = 10_006;
+    const DELAY: u32 = 10_008;
+    let result = match answer {
+        Ok(result) if program == NFS_PROGRAM => result,
+        Ok(_) => return Outcome::Ok,
+        Err(Rejection::Unknown) => return Outcome::Failed,
+        Err(_) => return Outcome::Rejected,
+    };
+    let status = result.chunks().next().and_then(|bytes| bytes.first_chunk().copied());
+    match status.map(u32::from_be_bytes) {
+        None | Some(0) => Outcome::Ok,
+        Some(IO | NO_SPACE | SERVER_FAULT | DELAY) => Outcome::Failed,
+        Some(_) => Outcome::Rejected,
     }
 }

@@ -4,7 +4,8 @@
 use std::fmt::Display;
 
 use bytes::Bytes;
-use rpc::message::Call;
+use rpc::message::{Call, Refusal};
+use spans::responses::{self, Outcome};
 use spans::{Kind, Span};
 
 /// Begins the span of a client's call, if the current request is recorded.
@@ -31,6 +32,16 @@ pub fn finish<T, E: Display>(mut span: Span, result: Result<T, E>) -> Result<T, 
     result
 }
 
+/// Counts the result of a procedure that a server has executed.
+pub fn count<T>(result: &Result<T, Refusal>) {
+    let outcome = match result {
+        Ok(_) => Outcome::Ok,
+        Err(Refusal::SystemError) => Outcome::Failed,
+        Err(_) => Outcome::Rejected,
+    };
+    responses::count("call", outcome);
+}
+
 #[inline]
 fn describe(mut span: Span, program: u32, version: u32, procedure: u32) -> Span {
     if span.is_recorded() {
@@ -48,7 +59,7 @@ mod tests {
     use xdr::Encoded;
 
     use super::*;
-    use crate::{Caller, Client, Refusal, Semantics, Server, Service};
+    use crate::{Caller, Client, Semantics, Server, Service};
 
     #[test]
     fn a_call_has_a_span_at_each_end_and_only_a_session_carries_its_trace() {

@@ -20,6 +20,7 @@ use node::health::Space;
 use node::request_queue::lock;
 use node::{DiskFiles, Gate, Histogram};
 use serde::{Deserialize, Serialize};
+use spans::responses::{self, Outcome};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
@@ -144,6 +145,8 @@ impl Collector {
         let began = Instant::now();
         let result = timeout(COMMIT_TIMEOUT, stored).await;
         self.shared.export_durations.add(began.elapsed());
+        let is_stored = result == Ok(Some(true));
+        responses::count("export", if is_stored { Outcome::Ok } else { Outcome::Failed });
         let why = match result {
             Ok(Some(true)) => return Ok(()),
             Ok(Some(false)) => "is full",

@@ -24,6 +24,7 @@ use crate::access::{Accepted, Port};
 use crate::frames::{CHUNK, Frames, PREFIX};
 use crate::front::{BYTES_PER_SHARE, Front, Link, SHARES};
 use crate::login::Logins;
+use crate::monitor::responses::count_response;
 use crate::monitor::statistics::time_of_day;
 use crate::monitor::words;
 use crate::outbox::Item;
@@ -346,6 +347,7 @@ impl Connection<'_> {
         if let Some(entry) = audited {
             entry.write(done.as_ref().map(|done| &done.outcome));
         }
+        count_response(header.opcode, done.as_ref().map(|done| &done.outcome), false);
         let Some(done) = done else {
             self.link.outbox.push(Item::End);
             return false;
@@ -366,7 +368,8 @@ impl Connection<'_> {
         self.admit(&request, of_node).await;
         let room = self.front.room.clone().acquire_many_owned(of_node).await;
         self.note_request(bytes);
-        if self.front.node.status().health().check_room().is_err() {
+        let lacks_room = self.front.node.status().health().check_room().is_err();
+        if lacks_room {
             full_disk::refuse_additions(&mut request);
         }
         let time = if is_write { time_of_day() } else { 0 };
@@ -384,6 +387,8 @@ impl Connection<'_> {
                 if let Some(entry) = audited {
                     entry.write(response.as_ref().map(|(_, outcome)| outcome));
                 }
+                let outcome = response.as_ref().map(|(_, outcome)| outcome);
+                count_response(header.opcode, outcome, lacks_room);
                 link.outbox.push(match response {
                     Some((zxid, outcome)) => Item::Response(header, zxid, outcome, taken),
                     None => Item::End,

@@ -15,6 +15,7 @@ use net::{LimitedPort, Token};
 use node::admin::Sample;
 use node::tls::Credentials;
 use spans::Span;
+use spans::responses::{self, Outcome};
 use tokio::task::block_in_place;
 
 use super::body::{self, Body, MAX_TRANSFER_BYTES, SILENCE};
@@ -30,6 +31,9 @@ const MAX_BUFFER: usize = 512 << 10;
 
 /// The maximum size of a request in JSON: a write of 1 MiB, with room for escapes.
 const MAX_JSON_BYTES: u64 = 4 << 20;
+
+/// The paths that metrics tell apart.
+const OPERATIONS: [&str; 4] = ["write", "read", "sync", "replicas"];
 
 /// How long a connection may last, so that a client which never reads does not keep its place.
 const LIFETIME: Duration = Duration::from_secs(3_600);
@@ -84,9 +88,17 @@ impl Server {
         let caller = request.headers().get(spans::HEADER).map(AsRef::as_ref);
         let mut span = Span::server(request.method().as_str(), caller);
         span.set("url.path", request.uri().path());
+        // The others are probes and pages.
+        let is_counted = request.method() == "POST";
+        let path = request.uri().path();
+        let operation = OPERATIONS.into_iter().find(|it| path.strip_prefix('/') == Some(it));
         let response = span.around(pin!(self.respond(request))).await;
         let response = response.unwrap_or_else(|it| routes::explain(&it));
-        span.answer(response.status().as_u16());
+        let status = response.status().as_u16();
+        span.answer(status);
+        if is_counted {
+            responses::count(operation.unwrap_or(responses::OTHER), Outcome::of_http(status));
+        }
         response
     }
 

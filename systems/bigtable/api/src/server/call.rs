@@ -13,6 +13,7 @@ use grpc::{Claim, Message, Messages};
 use h2::RecvStream;
 use http::request::Parts;
 use spans::Span;
+use spans::responses::{self, Outcome};
 use tokio::time::{Instant, timeout};
 
 use super::responder::Responder;
@@ -35,7 +36,8 @@ pub async fn serve(shared: Arc<Shared>, request: http::Request<RecvStream>, mut 
     }
     let name = head.uri.path().trim_start_matches('/');
     let mut span = Span::server(name, head.headers.get(&TRACEPARENT).map(AsRef::as_ref));
-    if span.is_recorded() && decoder(head.uri.path()).is_err() {
+    let is_known = decoder(head.uri.path()).is_ok();
+    if !is_known {
         span.rename("unknown method");
     }
     let expired = || Error::unknown_outcome("The deadline of the call has passed.");
@@ -51,6 +53,12 @@ pub async fn serve(shared: Arc<Shared>, request: http::Request<RecvStream>, mut 
     if let Err(error) = &status {
         span.fail(format_args!("{:?}", error.code));
     }
+    let outcome = match &status {
+        Ok(()) => Outcome::Ok,
+        Err(error) => Outcome::of_grpc(error.code as i32),
+    };
+    let method = if is_known { name.rsplit('/').next() } else { None };
+    responses::count(method.unwrap_or(responses::OTHER), outcome);
     out.finish(&status);
 }
 

@@ -6,13 +6,13 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError, Weak};
 use std::thread;
 use std::time::Duration;
 
-use coda::interface::{Command, Query, Reply};
+use coda::interface::{Command, Query, Refusal, Reply};
 use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Peer, Server, Step};
 use coda::volume::FORMAT;
 use login::Login;
 use node::request_queue::lock;
 use replica::Operation;
-use spans::Span;
+use spans::{Span, responses};
 
 use super::blobs::Blobs;
 use crate::wire::{Request, Response, Welcome};
@@ -68,8 +68,11 @@ impl Port {
         let mut peer = Peer::default();
         loop {
             let request = connection.receive()?;
-            let mut span = begin_span(&request);
+            let operation = name(&request);
+            // The calls of the volume and of GFS are below this span.
+            let mut span = operation.map(|name| Span::server(name, None)).unwrap_or_default();
             let response = span.run(|| self.answer(&mut peer, request));
+            operation.inspect(|name| responses::count(name, outcome(&response)));
             if let Err(why) = &response {
                 span.fail(why);
             }
@@ -121,15 +124,23 @@ impl Port {
     }
 }
 
-/// Begins the span of a request, below which its calls of the volume and of GFS are.
-fn begin_span(request: &Request) -> Span {
+/// Returns the name of a request in traces and metrics.
+fn name(request: &Request) -> Option<&'static str> {
     match request {
-        Request::Call(_) => Span::server("Call", None),
+        Request::Call(_) => Some("Call"),
         // It lasts until another client writes, which is no latency.
-        Request::Watch(_) => Span::default(),
-        Request::Upload(..) => Span::server("Upload", None),
-        Request::Compare(..) => Span::server("Compare", None),
-        Request::Download(..) | Request::DownloadLayer(..) => Span::server("Download", None),
+        Request::Watch(_) => None,
+        Request::Upload(..) => Some("Upload"),
+        Request::Compare(..) => Some("Compare"),
+        Request::Download(..) | Request::DownloadLayer(..) => Some("Download"),
+    }
+}
+
+fn outcome(response: &Result<Response, String>) -> responses::Outcome {
+    match response {
+        Err(_) | Ok(Response::Reply(Reply::Refused(Refusal::Full))) => responses::Outcome::Failed,
+        Ok(Response::Reply(Reply::Refused(_))) => responses::Outcome::Rejected,
+        Ok(_) => responses::Outcome::Ok,
     }
 }
 

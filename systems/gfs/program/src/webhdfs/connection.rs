@@ -14,6 +14,7 @@ use net::http::Server;
 use net::tls::client_certificate;
 use node::tls::Certificate;
 use spans::Span;
+use spans::responses::{self, Outcome};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
@@ -70,8 +71,10 @@ async fn converse(port: &Port<'_>, stream: impl AsyncRead + AsyncWrite + Unpin) 
     let respond = |request| async move {
         let mut span = begin_span(&request);
         let is_plain_java = is_plain_java(request.headers());
+        let operation = if request.method().is_safe() { "read" } else { "change" };
         let response = span.around(pin!(port.respond(request))).await;
         let mut response = response.unwrap_or_else(|error| response::failure(&error));
+        responses::count(operation, response.extensions().get().copied().unwrap_or(Outcome::Ok));
         // Java reads only the last of these headers.
         if response.status() == StatusCode::UNAUTHORIZED && port.access.negotiator().is_some() {
             let scheme = HeaderValue::from_static(negotiate::SCHEME);

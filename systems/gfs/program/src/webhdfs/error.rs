@@ -3,6 +3,7 @@
 use gfs_names::{Exception, Refusal};
 use hyper::StatusCode;
 use serde_json::{Value, json};
+use spans::responses::Outcome;
 
 use crate::cluster::Failure;
 
@@ -18,6 +19,9 @@ const RETRIABLE: &str = "org.apache.hadoop.ipc.RetriableException";
 /// throws an `IOException`.
 const UNKNOWN_OUTCOME: &str = "synod.gfs.UnknownOutcomeException";
 
+const NO_SPACE: &str = "org.apache.hadoop.util.DiskChecker$DiskOutOfSpaceException";
+const MISSING: &str = "org.apache.hadoop.hdfs.BlockMissingException";
+
 pub type Result<T> = std::result::Result<T, Error>;
 
 /// The response to a request that has failed.
@@ -30,6 +34,14 @@ pub struct Error {
 }
 
 impl Error {
+    /// Returns how it counts in the metrics. HDFS answers 403 to most of its own failures too.
+    pub fn outcome(&self) -> Outcome {
+        match self.class {
+            NO_SPACE | MISSING => Outcome::Failed,
+            _ => Outcome::of_http(self.status.as_u16()),
+        }
+    }
+
     pub fn argument(message: impl Into<String>) -> Error {
         Error::new(StatusCode::BAD_REQUEST, ILLEGAL_ARGUMENT, message)
     }
@@ -138,8 +150,8 @@ impl From<Failure> for Error {
             Failure::WriterExpired => {
                 "org.apache.hadoop.hdfs.server.namenode.LeaseExpiredException"
             }
-            Failure::NoSpace => "org.apache.hadoop.util.DiskChecker$DiskOutOfSpaceException",
-            Failure::Missing(_) => "org.apache.hadoop.hdfs.BlockMissingException",
+            Failure::NoSpace => NO_SPACE,
+            Failure::Missing(_) => MISSING,
         };
         Error::new(StatusCode::FORBIDDEN, class, message)
     }

@@ -52,6 +52,7 @@ pub fn failure(error: &Error) -> Response {
     if error.status == StatusCode::UNAUTHORIZED {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
+    response.extensions_mut().insert(error.outcome());
     response
 }
 

@@ -17,6 +17,7 @@ use kerberos::kdc::{Arrival, BackupSource, Derivation, Input, Kdc, Policy, Step}
 use model::NodeId;
 use net::Reloading;
 use node::request_queue::lock;
+use node::responses::{self, Outcome};
 use node::{Config, Gate, Histogram};
 use replica::Operation;
 use tokio::sync::{Semaphore, SetOnce};
@@ -144,14 +145,17 @@ impl Centre {
         }
         self.apply_acl();
         let (mut exchange, mut step) = self.kdc().begin(request, arrival);
+        let mut has_failed = false;
         loop {
             match self.perform(step).await {
                 ControlFlow::Continue(input) => {
+                    has_failed |= matches!(input, Input::Unavailable(_));
                     step = self.kdc().advance_with(&mut exchange, input, backup)
                 }
                 ControlFlow::Break(response) => {
                     self.audit(exchange.event());
                     if response.is_some() {
+                        count_response(exchange.event(), has_failed);
                         self.durations.add(began.elapsed());
                     }
                     return response;
@@ -169,12 +173,17 @@ impl Centre {
         }
         self.apply_acl();
         let mut step = client.begin(&self.kdc(), message, now);
+        let mut has_failed = false;
         loop {
             match self.perform(step).await {
-                ControlFlow::Continue(input) => step = client.advance(&self.kdc(), input),
+                ControlFlow::Continue(input) => {
+                    has_failed |= matches!(input, Input::Unavailable(_));
+                    step = client.advance(&self.kdc(), input);
+                }
                 ControlFlow::Break(reply) => {
                     self.audit(client.event());
                     if reply.is_some() {
+                        count_response(client.event(), has_failed);
                         self.durations.add(began.elapsed());
                     }
                     return reply;
@@ -237,4 +246,16 @@ impl Centre {
             lock(&self.audit_log).write(event);
         }
     }
+}
+
+/// Counts a response. `has_failed` says whether its request found the database unavailable.
+fn count_response(event: Option<&Event>, has_failed: bool) {
+    let outcome = if has_failed {
+        Outcome::Failed
+    } else if event.is_some_and(|event| event.refusal.is_some()) {
+        Outcome::Rejected
+    } else {
+        Outcome::Ok
+    };
+    responses::count(event.map_or(responses::OTHER, |event| event.action), outcome);
 }

@@ -72,6 +72,7 @@ impl Replication for Masters {
             let runtime = runtime.clone();
             Box::new(move || runtime.block_on(node::housekeeping(client_addresses(&node))))
         };
+        let health = node.status().health().clone();
         let master: MasterCall = Arc::new(move |operation| {
             if matches!(operation, Operation::Update(Command::Submit(_)))
                 && let Err(why) = node.status().health().check_room()
@@ -84,7 +85,8 @@ impl Replication for Masters {
             runtime.block_on(execute(&node, operation))
         });
         let (dialer, gfs) = (settings.dialer(), settings.gfs.clone());
-        let port = Arc::new(Port { dialer, gfs, master, list_nodes, jobs: Jobs::default() });
+        let port =
+            Arc::new(Port { dialer, gfs, master, list_nodes, jobs: Jobs::default(), health });
         let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
         let slots = worker.is_ok().then_some(settings.slots.into());

@@ -2,11 +2,14 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mapreduce::interface::Reply;
 use mapreduce::master::check_size;
+use node::health::Health;
 use node::request_queue::lock;
+use node::responses::{self, Outcome};
 
 use crate::driver::Jobs;
 use crate::net::connection::Dialer;
@@ -25,6 +28,7 @@ pub struct Port {
     pub master: MasterCall,
     pub list_nodes: ListNodes,
     pub jobs: Jobs,
+    pub health: Arc<Health>,
 }
 
 impl Port {
@@ -54,7 +58,24 @@ impl Port {
                 Request::CheckNodes(format) => {
                     connection.send(&self.check_nodes(dialer, format))?
                 }
-                request => connection.send(&self.answer(request))?,
+                request => {
+                    let operation = match request {
+                        Request::Submit(_) => "submit",
+                        Request::Kill(_) => "kill",
+                        _ => "read",
+                    };
+                    let reply = self.answer(request);
+                    let outcome = match reply {
+                        Ok(Reply::Refused(_)) if self.health.check_room().is_err() => {
+                            Outcome::Failed
+                        }
+                        Ok(Reply::Refused(_)) => Outcome::Rejected,
+                        Ok(_) => Outcome::Ok,
+                        Err(_) => Outcome::Failed,
+                    };
+                    responses::count(operation, outcome);
+                    connection.send(&reply)?;
+                }
             }
         }
     }
@@ -80,7 +101,6 @@ impl Port {
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
-    use std::sync::Arc;
     use std::sync::atomic::AtomicBool;
     use std::sync::atomic::Ordering::SeqCst;
     use std::thread;
@@ -107,6 +127,7 @@ mod tests {
         Port {
             dialer: Some(dialer.clone()),
             gfs: GfsAccount::default(),
+            health: Arc::default(),
             master: Arc::new(|_| Err("no master".into())),
             list_nodes: Box::new(move || Ok(others.clone())),
             jobs: Jobs::default(),

@@ -145,6 +145,7 @@ impl Server {
                 let span = trace::execution(&call, traceparent.as_deref());
                 let id = identity.map(|(id, _)| id);
                 let result = span.run(|| self.execute(service, call, arguments, origin, id));
+                trace::count(&result);
                 trace::finish(span, result)
             }
         };

@@ -3,6 +3,7 @@
 
 use model::order::Order;
 use model::{Never, NodeId};
+use replica::Machine;
 use served::{Progress, Report, Served};
 
 use super::interface::{Call, Reply};
@@ -17,10 +18,13 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Served for Server<O>
         let mut report = self.member.report();
         let (connections, watches) = (self.connections.len(), self.watches.counts().2);
         let limit = self.settings.max_size.try_into().unwrap_or(i64::MAX);
+        let size = self.database().size().try_into().unwrap_or(i64::MAX);
         report.gauges.extend([
             ("connections", "The number of clients of this node.", connections as i64),
             ("watches", "The number of their watches.", watches as i64),
             ("max_data_bytes", "The size from which it refuses growth.", limit),
+            ("data_bytes", "The size that counts for that limit.", size),
+            ("data_full", "Whether it refuses growth for that reason.", (size >= limit).into()),
         ]);
         if self.lacks_import() {
             report.problem = Some("this node waits for `migrate` to finish");

@@ -8,6 +8,7 @@ mod followers;
 pub mod meter;
 pub mod metered;
 mod metrics;
+pub mod responses;
 pub mod statistics;
 mod unmeasured;
 mod view;

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use api::etcd::gateway::Route;
+use spans::responses::{self, Outcome};
 use spans::{Context, Span};
 use tonic::Code;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
@@ -18,6 +19,9 @@ static TRACEPARENT: HeaderName = HeaderName::from_static(spans::HEADER);
 
 /// The number of codes that a method of gRPC can return.
 const CODES: usize = 17;
+
+/// The time from which a call that its client gives up counts as failed.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The calls by the path of their method.
 #[derive(Debug)]
@@ -92,6 +96,23 @@ impl CallMetrics {
     }
 }
 
+impl MethodMetrics {
+    fn outcome(&self, code: Code, time: Duration) -> Outcome {
+        let [_, (_, service), (_, kind)] = &self.labels;
+        // A stream, a lock and a campaign last until their client leaves.
+        let is_brief = kind == "unary" && service.starts_with("etcdserverpb.");
+        match code {
+            Code::Cancelled | Code::DeadlineExceeded if is_brief && time >= PATIENCE => {
+                Outcome::Failed
+            }
+            Code::Cancelled | Code::DeadlineExceeded => Outcome::Ok,
+            // etcd has this code for most errors of a request that have no other.
+            Code::Unknown => Outcome::Rejected,
+            _ => Outcome::of_grpc(code as i32),
+        }
+    }
+}
+
 impl CountedCall {
     /// Returns the time at which the call has started.
     pub fn begun(&self) -> Instant {
@@ -123,7 +144,9 @@ impl Drop for CountedCall {
         }
         if let Some(method) = &self.method {
             method.handled[self.code as usize].fetch_add(1, Ordering::Relaxed);
-            method.latencies.add(self.begun.elapsed());
+            let time = self.begun.elapsed();
+            method.latencies.add(time);
+            responses::count(&method.labels[0].1, method.outcome(self.code, time));
         }
     }
 }
