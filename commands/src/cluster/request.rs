@@ -44,6 +44,15 @@ impl Request<'_> {
         &self,
         connect: impl Future<Output = io::Result<S>>,
     ) -> Result<(u16, Value), NoResponse> {
+        let (status, body) = self.fetch(connect).await?;
+        Ok((status, serde_json::from_slice(&body).unwrap_or_default()))
+    }
+
+    /// Does the same, and returns the body as it is.
+    pub async fn fetch<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        connect: impl Future<Output = io::Result<S>>,
+    ) -> Result<(u16, Vec<u8>), NoResponse> {
         let request = self.to_http().map_err(|it| NoResponse::Failed(io::Error::other(it)))?;
         let exchange =
             async { Client::over(connect.await?).await?.fetch(request, MAX_RESPONSE).await };
@@ -54,8 +63,7 @@ impl Request<'_> {
             }
             _ => NoResponse::Failed(error),
         })?;
-        let json = serde_json::from_slice(response.body()).unwrap_or_default();
-        Ok((response.status().as_u16(), json))
+        Ok((response.status().as_u16(), response.into_body().into()))
     }
 
     fn to_http(&self) -> hyper::http::Result<hyper::Request<String>> {

@@ -30,6 +30,19 @@ pub enum Procedure {
     Backup,
     /// Upgrade the nodes in turn, from the program of --upgrade-from
     Upgrade,
+    /// Restart the nodes in turn; the clients of the others must get no error
+    Handover,
+    /// Cut each link in turn; a majority must serve, and a node that cannot must not be ready
+    CutLink,
+    /// Slow each disk down in turn; within 30 s, the clients of the others must not wait for it
+    SlowDisk,
+}
+
+impl Procedure {
+    /// Returns whether it runs only if it is named. These need a quiet machine.
+    pub(super) fn is_optional(self) -> bool {
+        matches!(self, Procedure::Handover | Procedure::CutLink | Procedure::SlowDisk)
+    }
 }
 
 impl fmt::Display for Procedure {

@@ -15,8 +15,9 @@ use node::request_queue::lock;
 
 use super::audit::Audit;
 use super::ledger::Ledger;
-use super::load::{Load, Writer};
-use super::records::{RecordError, block_on, request};
+use super::links::Link;
+use super::load::{Load, Progress, Writer};
+use super::records::{RecordError, block_on, metrics, request};
 use super::runbook::{Departure, Design, Machine, Runbook, Start};
 use super::shell::{Job, POLL_INTERVAL, Shell, at, path_flag};
 use crate::failure::{DAMAGED_LOG, UNKNOWN};
@@ -48,6 +49,9 @@ pub struct Cluster<'a> {
     pub runbook: &'a mut dyn Runbook,
     /// Whether the nodes get a gate. Procedures that need none also work on releases without it.
     pub has_gates: bool,
+    /// Whether the founders reach each other through proxies.
+    pub has_proxies: bool,
+    links: Vec<Link>,
     number: u64,
     /// All nodes so far, by their number.
     machines: Vec<Machine>,
@@ -74,6 +78,8 @@ impl<'a> Cluster<'a> {
             shell,
             runbook,
             has_gates: false,
+            has_proxies: false,
+            links: Vec::new(),
             number: 0,
             machines: Vec::new(),
             members: Vec::new(),
@@ -101,7 +107,15 @@ impl<'a> Cluster<'a> {
         node::private::create_dir_all(&surroundings).map_err(at(&surroundings))?;
         self.runbook.set_up(&surroundings)?;
         self.number = RandomState::new().hash_one(self.number) | 1;
-        for node in FOUNDERS.map(|_| self.add_machine()) {
+        let founders = FOUNDERS.map(|_| self.add_machine());
+        if self.has_proxies {
+            let pairs = founders.into_iter().flat_map(|from| founders.map(|to| (from, to)));
+            for (from, to) in pairs.filter(|(from, to)| from != to) {
+                let link = Link::start(from, to, self.machine(to).peers());
+                self.links.push(link.map_err(|why| format!("cannot start a proxy: {why}"))?);
+            }
+        }
+        for node in founders {
             let start = Start { backup: backup.map(String::from), ..self.usual_start(node) };
             self.running.insert(node, self.spawn(&start, &[])?);
         }
@@ -251,6 +265,28 @@ impl<'a> Cluster<'a> {
         self.writers.remove(&node);
     }
 
+    /// Cuts the link between two founders, or repairs it.
+    pub fn set_cut(&self, ends: [NodeId; 2], is_cut: bool) {
+        assert!(self.has_proxies, "The procedure has asked for proxies.");
+        let links = self.links.iter().filter(|it| ends.contains(&it.from) && ends.contains(&it.to));
+        links.for_each(|link| link.set_cut(is_cut));
+    }
+
+    /// Returns how the client of a node fares.
+    pub fn progress(&self, node: NodeId) -> MutexGuard<'_, Progress> {
+        self.writers[&node].progress()
+    }
+
+    /// Lets the client of a node make a step's writes, and waits for nothing.
+    pub fn demand_writes(&self, node: NodeId) {
+        self.writers[&node].demand(self.writes);
+    }
+
+    /// Waits until `/health` succeeds at all running nodes.
+    pub fn await_health(&self) -> Step {
+        self.await_probe("/health")
+    }
+
     /// Waits until `/readyz` succeeds at all running nodes.
     pub fn await_ready(&self) -> Step {
         self.await_probe("/readyz").map_err(|why| {
@@ -277,7 +313,7 @@ impl<'a> Cluster<'a> {
     pub fn await_writes_at(&self, nodes: &[NodeId]) -> Step {
         let next = self.ledger().numbers().len();
         self.shell.note(format_args!("waiting for writes, from record {next} on"));
-        nodes.iter().for_each(|node| self.writers[node].demand(self.writes));
+        nodes.iter().for_each(|node| self.demand_writes(*node));
         for node in nodes {
             // The time limit holds for each write, so that it fits any number of them.
             for due in (0..self.writes).rev() {
@@ -293,7 +329,8 @@ impl<'a> Cluster<'a> {
         Ok(())
     }
 
-    /// Waits until every node answers writes with an error, and admits that at `/health`.
+    /// Waits until every node answers writes with an error, and admits that at `/health` and in its
+    /// metrics.
     pub fn await_refusals(&self) -> Step {
         self.shell.note("waiting for refused writes, and for /health to fail");
         for (node, writer) in &self.writers {
@@ -309,6 +346,10 @@ impl<'a> Cluster<'a> {
                 Err(why) => Err(format!("{node}: {why}")),
                 Ok(()) => Err(format!("{node} passes /health while it refuses every write")),
             })?;
+            let metrics = block_on(metrics(self.runbook.probes(&self.machine(*node))));
+            if hides_failures(&metrics.map_err(|why| format!("{node}: {why}"))?) {
+                return Err(format!("{node} counts no failure while it refuses every write"));
+            }
         }
         Ok(())
     }
@@ -334,7 +375,7 @@ impl<'a> Cluster<'a> {
         self.await_writes()?;
         self.writers.clear();
         self.check()?;
-        self.await_probe("/health")
+        self.await_health()
     }
 
     fn add_machine(&mut self) -> NodeId {
@@ -353,6 +394,9 @@ impl<'a> Cluster<'a> {
         if self.has_gates {
             arguments.push(path_flag("--disk-gate", &start.node.gate()));
         }
+        for link in self.links.iter().filter(|link| Some(link.from.index()) == start.founder()) {
+            arguments.push(format!("--route={}={}", self.machine(link.to).peers(), link.address));
+        }
         arguments.push("--with-parent".into());
         self.shell.spawn(&arguments, &format!("{}.log", start.node.name))
     }
@@ -361,7 +405,7 @@ impl<'a> Cluster<'a> {
         Writer::start(self.load.clone(), self.machine(node).clients())
     }
 
-    fn probe(&self, node: NodeId, path: &str) -> Result<(), RecordError> {
+    pub fn probe(&self, node: NodeId, path: &str) -> Result<(), RecordError> {
         match block_on(request(self.runbook.probes(&self.machine(node)), path, None)) {
             // An upgrade of Bayou can begin with a release that has only `/health`.
             Err(RecordError::Refused(why)) if why.starts_with("/readyz answers 404") => {
@@ -382,7 +426,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// Waits until a condition holds. Its error says what is missing.
-    fn wait(&self, condition: impl Fn() -> Step) -> Step {
+    pub fn wait(&self, condition: impl Fn() -> Step) -> Step {
         let began = Instant::now();
         loop {
             self.watch()?;
@@ -411,6 +455,14 @@ impl Drop for Cluster<'_> {
         self.running.clear();
         self.runbook.tear_down();
     }
+}
+
+/// Returns whether a scrape counts responses, but no failed one. An earlier release counts none.
+fn hides_failures(metrics: &str) -> bool {
+    let is_counted =
+        |line: &&str| line.starts_with("synod_responses_total{") && !line.ends_with(" 0");
+    let counted = Vec::from_iter(metrics.lines().filter(is_counted));
+    !counted.is_empty() && !counted.iter().any(|line| line.contains("\"failed\""))
 }
 
 /// Returns whether a node has decided to exit. A removed one does so with the code 0. An error of

@@ -14,7 +14,7 @@ use super::cluster::Cluster;
 use super::report::{Outcome, Report, Verdict};
 use super::runbook::Runbook;
 use super::shell::Shell;
-use super::{procedures, workers};
+use super::{impairments, procedures, workers};
 use crate::failure::{Failure, conclude};
 use crate::file;
 use crate::print::{print_json, print_report};
@@ -27,7 +27,7 @@ serve, return every acknowledged write, and agree with the others on the writes 
 The exit code is 0 if all chosen procedures that apply have passed, 1 if one has failed, and 2 if
 one was not run. A procedure that fails keeps its commands, logs and data.
 
-  synod drill --jobs 4                         all procedures but the upgrade, four at a time
+  synod drill --jobs 4                         the usual procedures, four at a time
   synod drill lost-majority --trace            one procedure, command by command
   synod drill upgrade --upgrade-from FILE      a rehearsal of the upgrade from that program";
 
@@ -35,7 +35,7 @@ one was not run. A procedure that fails keeps its commands, logs and data.
 #[derive(Args)]
 #[command(after_help = HELP)]
 pub struct Drill {
-    /// The procedures to run [default: all; upgrade only with --upgrade-from]
+    /// The procedures to run [default: all up to backup; upgrade only with --upgrade-from]
     #[arg(value_name = "PROCEDURE")]
     procedures: Vec<Procedure>,
     /// The older program that the procedure upgrade begins with
@@ -79,7 +79,9 @@ impl Drill {
         }
         let chosen = self.choose()?;
         let root = self.create_root()?;
-        let unstarted = |procedure| match runbook.exemption(procedure) {
+        let design = runbook.design();
+        let exemption = |it| runbook.exemption(it).or_else(|| impairments::exemption(it, design));
+        let unstarted = |procedure| match exemption(procedure) {
             Some(why) => Outcome::unchecked(procedure, Verdict::NotApplicable, why),
             None => Outcome::unchecked(procedure, Verdict::NotRun, "it has not begun"),
         };
@@ -112,6 +114,7 @@ impl Drill {
         let mut chosen = Procedure::value_variants().to_vec();
         if self.procedures.is_empty() {
             chosen.retain(|it| *it != Procedure::Upgrade || self.upgrade_from.is_some());
+            chosen.retain(|it| !it.is_optional());
         } else {
             chosen.retain(|it| self.procedures.contains(it));
         }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use node::request_queue::lock;
 use tokio::sync::Notify;
@@ -44,6 +44,12 @@ pub struct Progress {
     pub refusals: u64,
     /// The error of the last write, if it has failed.
     pub error: Option<String>,
+    /// The writes that have failed so far, and the last of their errors.
+    pub failures: u64,
+    pub last_error: Option<String>,
+    /// The writes that have succeeded so far, and the sum of their latencies.
+    pub writes: u32,
+    pub time: Duration,
 }
 
 #[derive(Default)]
@@ -92,10 +98,11 @@ async fn write(load: &Load, node: SocketAddr, shared: &Shared) {
     let mut session = Session::new(load.connector, node);
     let mut pause = load.think_time;
     loop {
+        let began = Instant::now();
         match session.insert(|| lock(&load.ledger).begin()).await {
             Ok(number) => {
                 lock(&load.ledger).acknowledge(number);
-                let is_awaited = lock(&shared.progress).acknowledge();
+                let is_awaited = lock(&shared.progress).acknowledge(began.elapsed());
                 if is_awaited {
                     pause = load.think_time;
                 } else {
@@ -116,13 +123,19 @@ async fn write(load: &Load, node: SocketAddr, shared: &Shared) {
 
 impl Progress {
     /// Counts an acknowledgement, and returns whether more are due.
-    fn acknowledge(&mut self) -> bool {
-        *self = Progress { due: self.due.saturating_sub(1), refusals: 0, error: None };
+    fn acknowledge(&mut self, latency: Duration) -> bool {
+        self.due = self.due.saturating_sub(1);
+        self.refusals = 0;
+        self.error = None;
+        self.writes += 1;
+        self.time += latency;
         self.due > 0
     }
 
     fn fail(&mut self, error: &RecordError) {
         self.refusals += u64::from(matches!(error, RecordError::Refused(_)));
         self.error = Some(error.to_string());
+        self.failures += 1;
+        self.last_error.clone_from(&self.error);
     }
 }

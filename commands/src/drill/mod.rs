@@ -3,6 +3,7 @@
 //! ```text
 //!   command      the flags; one process for each procedure; the report
 //!   procedures   the steps of each procedure, for any system
+//!   impairments  those of the faults that leave a majority healthy
 //!   cluster      starts, stops and probes the nodes      ── Runbook: a system's command lines
 //!   load, audit  write numbered records, and read them   ── Records: a system's client
 //!   ledger       what was acknowledged, and whether the nodes' answers fit it
@@ -12,7 +13,9 @@ mod audit;
 mod catalog;
 mod cluster;
 mod command;
+mod impairments;
 mod ledger;
+mod links;
 mod load;
 mod procedures;
 mod records;

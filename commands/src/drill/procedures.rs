@@ -2,7 +2,8 @@
 //!
 //! No node may exit unasked, and a removed one must exit with 0. Two nodes must serve while the
 //! third restarts or has a wrong clock, and a moved node must count for a quorum. On full disks,
-//! writes and `/health` must fail while reads continue. A node with wrong flags or an old directory
+//! writes and `/health` must fail while reads continue, and the metrics must count the failures.
+//! A node with wrong flags or an old directory
 //! must refuse to start, or do no harm.
 //!
 //! In Bigtable's `full-disks`, GFS has only its reserve left.
@@ -15,6 +16,7 @@ use node::{DiskState, Gate};
 
 use super::catalog::Procedure;
 use super::cluster::{Cluster, FOUNDERS, Step};
+use super::impairments;
 use super::runbook::{Design, Machine, Start};
 use super::shell::at;
 
@@ -30,7 +32,9 @@ const CLOCK_ERROR: Duration = Duration::from_secs(600);
 
 /// Founds a cluster, performs a procedure, and checks the data. An upgrade installs `program`.
 pub fn perform(procedure: Procedure, cluster: &mut Cluster<'_>, program: &Path) -> Step {
-    cluster.has_gates = matches!(procedure, Procedure::FullDisks | Procedure::WrongClock);
+    cluster.has_gates =
+        matches!(procedure, Procedure::FullDisks | Procedure::WrongClock | Procedure::SlowDisk);
+    cluster.has_proxies = procedure == Procedure::CutLink;
     cluster.found(None)?;
     match procedure {
         Procedure::Restart => restart(cluster),
@@ -47,6 +51,9 @@ pub fn perform(procedure: Procedure, cluster: &mut Cluster<'_>, program: &Path) 
             cluster.shell.program = program.into();
             restart(cluster)
         }
+        Procedure::Handover => impairments::handover(cluster),
+        Procedure::CutLink => impairments::cut_link(cluster),
+        Procedure::SlowDisk => impairments::slow_disk(cluster),
     }?;
     cluster.finish()
 }

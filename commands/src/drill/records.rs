@@ -71,6 +71,15 @@ pub(super) async fn request(
     }
 }
 
+/// Returns the text of a node's metrics.
+pub(super) async fn metrics(node: SocketAddr) -> Result<String, RecordError> {
+    let request = Request { host: &node.to_string(), path: "/metrics", token: None, body: None };
+    match request.fetch(TcpStream::connect(node)).await {
+        Ok((_, body)) => Ok(String::from_utf8_lossy(&body).into()),
+        Err(_) => Err(RecordError::Unanswered("/metrics does not answer".into())),
+    }
+}
+
 /// Runs a future on a runtime of its own. It does not wait for clients that still block a thread.
 pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
     let runtime = crate::program::runtime().expect("A drill has files left for a runtime.");
