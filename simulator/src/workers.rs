@@ -127,7 +127,9 @@ pub(crate) fn perform_runs(
 impl Worker {
     fn start(shared: &Arc<Shared>, sender: &SyncSender<(u64, Finished)>) -> Worker {
         let assignment = Arc::new(Mutex::new(None));
-        let (shared, sender, shown) = (shared.clone(), sender.clone(), assignment.clone());
+        let shared = shared.clone();
+        let sender = sender.clone();
+        let shown = assignment.clone();
         let thread = thread::spawn(move || shared.work(&shown, &sender));
         Worker { thread, assignment, step: None, looks: 0 }
     }

@@ -3,8 +3,7 @@
 //! No node may exit unasked, and a removed one must exit with 0. Two nodes must serve while the
 //! third restarts or has a wrong clock, and a moved node must count for a quorum. On full disks,
 //! writes and `/health` must fail while reads continue, and the metrics must count the failures.
-//! A node with wrong flags or an old directory
-//! must refuse to start, or do no harm.
+//! A node with wrong flags or an old directory must refuse to start, or do no harm.
 //!
 //! In Bigtable's `full-disks`, GFS has only its reserve left.
 

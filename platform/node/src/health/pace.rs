@@ -1,7 +1,7 @@
 //! Tells a disk that is slow from a cluster whose disks are all busy. Nothing here does I/O.
 //!
 //! A majority with fast disks can commit without the slow one, but not while that one leads. So its
-//! node hands the leadership over. A fixed threshold would pass the role around for ever if all
+//! node hands the leadership over. A fixed threshold would pass the role around forever if all
 //! disks were slow, so a node compares its syncs with those of its peers.
 
 use std::time::Duration;

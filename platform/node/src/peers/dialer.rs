@@ -35,7 +35,7 @@ impl Dialer<'_> {
     /// Returns a connection on which this hello and this question can follow.
     pub fn open(&self, hello: &Hello, question: &[u8]) -> io::Result<Box<dyn Channel>> {
         let mut channel = self.connect()?;
-        // Certificates that the nodes have made themselves identify nobody.
+        // Self-signed certificates do not prove who the peer is.
         let has_certificates = self.tls.is_some_and(Credentials::requires_certificates);
         let is_sealed = self.access.is_sealed() && !has_certificates;
         let keys = self.access.keys();

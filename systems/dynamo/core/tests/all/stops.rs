@@ -1,4 +1,4 @@
-//! A node that is asked to stop first ends the writes that it coordinates.
+//! Before a node stops, it finishes the writes that it coordinates.
 
 use dynamo::node::{Message, Settings};
 
