@@ -59,6 +59,8 @@ enum Chore {
     Deployment(deployment::Deployment),
     /// Run the commands of the manual's worked deployment, in containers with systemd
     Walkthrough(walkthrough::Walkthrough),
+    /// Cut the power of three Debian guests under load, and check every acknowledged write
+    PowerCut(walkthrough::PowerCut),
     /// Build the manual as a site with search, into target/manual, and check its links
     Manual,
 }
@@ -88,6 +90,7 @@ fn run(chore: Chore) -> anyhow::Result<()> {
         Chore::Deployment(deployment) => deployment.run(),
         Chore::Dist(dist) => dist.run(),
         Chore::Walkthrough(walkthrough) => walkthrough.run(),
+        Chore::PowerCut(power_cut) => power_cut.run(),
         Chore::Manual => manual::run(),
     }
 }

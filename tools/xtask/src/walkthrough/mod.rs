@@ -3,12 +3,17 @@
 //! Each `sh` block of the page must succeed. A `text` block has parts of what the block before it
 //! must print, one in each line.
 
+mod power_cut;
+
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
+use tempfile::TempDir;
 
+pub use self::power_cut::PowerCut;
 use crate::install;
 use crate::process::{Run, command};
 use crate::workspace::{copy, kept_folder, read, write};
@@ -21,8 +26,11 @@ it runs docs/operations/deployment.md in one of them. It needs root.
 
 const PAGE: &str = "docs/operations/deployment.md";
 
-/// The packages that the page assumes or installs. The containers reach no mirror.
+/// The packages that the page assumes or installs. The machines reach no mirror.
 const PACKAGES: &str = "systemd,dbus,ssh,cron,curl,openssl,postgresql-client,prometheus";
+
+/// The home directory of root on `ops`, within the scratch directory.
+const HOME: &str = "ops/changes/root";
 
 const NAMESPACES: &str = "--mount --net --pid --cgroup --fork --kill-child --mount-proc";
 
@@ -43,25 +51,38 @@ impl Walkthrough {
 
 /// Runs the page with a Debian package.
 pub fn run(package: &Path) -> Result<()> {
-    ensure!(install::is_root()?, "only root can start the containers");
-    install::debian("systemd-nspawn", "systemd-container")?;
-    install::debian("ip", "iproute2")?;
-    let image = debian_image()?;
-    let scratch = tempfile::tempdir()?;
-    let home = scratch.path().join("ops/changes/root");
-    copy(package, &home.join("synod.deb"))?;
-    write(home.join("page.sh"), &script(&read(PAGE)?))?;
-    write(scratch.path().join("machines.sh"), include_str!("machines.sh"))?;
-    let mut unshare = command("unshare", NAMESPACES);
-    unshare.args(["bash", "machines.sh"]).arg(image).current_dir(&scratch).run()
+    let scratch = prepare(package)?;
+    write(scratch.path().join(HOME).join("page.sh"), &script(&read(PAGE)?))?;
+    let image = debian_image("debian", PACKAGES)?;
+    boot(scratch.path(), include_str!("containers.sh"), &image)?.run()
 }
 
-/// Returns the root directory of a minimal Debian, which it installs once.
-fn debian_image() -> Result<PathBuf> {
+/// Installs the tools, and returns a scratch directory in which `ops` has the package.
+fn prepare(package: &Path) -> Result<TempDir> {
+    ensure!(install::is_root()?, "only root can start the machines");
+    install::debian("systemd-nspawn", "systemd-container")?;
+    install::debian("ip", "iproute2")?;
+    let scratch = tempfile::tempdir()?;
+    copy(package, &scratch.path().join(HOME).join("synod.deb"))?;
+    Ok(scratch)
+}
+
+/// Returns the command that runs a script which boots the machines, in namespaces of its own.
+fn boot(scratch: &Path, script: &str, image: &Path) -> Result<Command> {
+    write(scratch.join("machines.sh"), include_str!("machines.sh"))?;
+    write(scratch.join("boot.sh"), script)?;
+    let mut unshare = command("unshare", NAMESPACES);
+    unshare.args(["bash", "boot.sh"]).arg(image).current_dir(scratch);
+    Ok(unshare)
+}
+
+/// Returns the root directory of a minimal Debian with the packages, which commas separate. It is
+/// installed once for each name.
+fn debian_image(name: &str, packages: &str) -> Result<PathBuf> {
     let system = read("/etc/os-release")?;
     let release = system.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME="));
     let release = release.context("this machine does not run Debian")?;
-    let folder = kept_folder(&format!("debian-{release}"))?;
+    let folder = kept_folder(&format!("{name}-{release}"))?;
     let image = folder.join("root");
     let marker = folder.join("installed");
     if !marker.exists() {
@@ -72,7 +93,7 @@ fn debian_image() -> Result<PathBuf> {
         // In private namespaces, an interrupted installation leaves nothing mounted.
         command("unshare", "--mount --pid --fork --kill-child")
             .arg(install::debian("debootstrap", "debootstrap")?)
-            .args(["--variant=minbase", &format!("--include={PACKAGES}"), release])
+            .args(["--variant=minbase", &format!("--include={packages}"), release])
             .arg(&image)
             .read()?;
         write(marker, "")?;
