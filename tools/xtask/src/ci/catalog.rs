@@ -49,6 +49,7 @@ Steps that run only in the gate, or if they are named:
   features      each program compiles alone, with and without the lab
   suite         the comparisons with PostgreSQL, MIT's KDC and HAProxy of `conformance --suite`
   procedures    `cargo xtask drill` of each system, with the upgrades from the releases
+  power-cut     `cargo xtask power-cut`: guests under QEMU lose no acknowledged write
   compat        the promises of `cargo xtask compat` that need the history
 
 A name chooses all steps of a kind or of a system. Quote one that has a space: 'tests quick'.
@@ -148,6 +149,7 @@ fn shared() -> Vec<Step> {
         step("generated", |_| generated()).watching("generate .proto"),
         step("mutate", |_| mutate()).watching("tools/mutate/ protocols/"),
         step("outside", |_| own_protocol()).watching("examples/ your-own-protocol"),
+        Step::new(Stage::Gate, "power-cut", |it| package::cut_power(&it.synod()?)),
     ]);
     steps
 }

@@ -35,6 +35,13 @@ pub fn walk_through(synod: &Path) -> Result<()> {
     walkthrough::run(&package.context("the worked deployment needs Debian")?)
 }
 
+/// Cuts the power of guests that run the Debian package.
+pub fn cut_power(synod: &Path) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let package = pack(synod, folder.path())?.package;
+    walkthrough::PowerCut::of_all_systems(&package.context("the guests need Debian")?).run()
+}
+
 /// Runs the manifests and the units from the archive, and the units from the Debian package.
 pub fn run(synod: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
