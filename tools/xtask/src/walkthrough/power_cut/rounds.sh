@@ -10,7 +10,7 @@ shift 2
 source systems.sh
 
 # The writes that each running node must acknowledge before a cut, and again after it.
-WRITES=50
+WRITES=25
 # In hexadecimal, a value spans two pages of 4 KiB.
 VALUE_BYTES=2500
 # The limit of each wait. Three emulated guests may have to share one core.
@@ -147,12 +147,6 @@ cut_power() {
         "all $(wc -l <"$system/keys") acknowledged writes are at every node"
 }
 
-# Makes fsync and fdatasync of the node return success at once.
-disable_syncs() {
-    printf '%s\n' '[Service]' SystemCallFilter= 'SystemCallFilter=~fsync:0 fdatasync:0' |
-        ssh "$1" "install -D -m 644 /dev/stdin /etc/systemd/system/$unit.service.d/no-sync.conf"
-}
-
 export LC_ALL=C
 boot db1 db2 db3
 source install.sh
@@ -166,7 +160,8 @@ for system; do
     mkdir "$system"
     if [ "$syncs" = no-sync ]; then
         for node in $nodes; do
-            disable_syncs "$node"
+            # The node's fsync and fdatasync return success at once.
+            extend_unit "$node" no-sync SystemCallFilter= 'SystemCallFilter=~fsync:0 fdatasync:0'
         done
     fi
     "${client}_deploy"

@@ -10,6 +10,8 @@
 REQUEST_SECONDS=10
 # The limit for reading all records.
 READ_SECONDS=300
+# An emulated guest on a busy machine stalls for longer than the nodes' default timeouts.
+ELECTION_MILLISECONDS=3000
 
 ca=$HOME/secrets/ca.crt
 certificate=$HOME/secrets/ops/tls.crt
@@ -17,6 +19,12 @@ key_file=$HOME/secrets/ops/tls.key
 
 probe() {
     curl -sS --fail-with-body --max-time $REQUEST_SECONDS "$@"
+}
+
+# extend_unit NODE NAME LINE...: adds the lines to the system's unit, as the file NAME.conf.
+extend_unit() {
+    printf '%s\n' '[Service]' "${@:3}" |
+        ssh "$1" "install -D -m 644 /dev/stdin /etc/systemd/system/$unit.service.d/$2.conf"
 }
 
 # start_like_spanner CLIENT_PORT SETTING...: follows the page's "Start the nodes", without `rejoin`.
@@ -30,6 +38,7 @@ start_like_spanner() {
 cluster = "$(openssl rand -hex 8)"
 members = [$members]
 admin = "0.0.0.0:$((port + 2))"
+election-timeout = $ELECTION_MILLISECONDS
 cert-file = "$dir/tls.crt"
 key-file = "$dir/tls.key"
 peer-cert-file = "$dir/tls.crt"
@@ -51,6 +60,10 @@ END
 # Spanner follows the page itself, which also sets the variables of psql.
 
 spanner_deploy() {
+    local node
+    for node in $nodes; do
+        extend_unit "$node" timers Environment=SYNOD_SPANNER_ELECTION_TIMEOUT=$ELECTION_MILLISECONDS
+    done
     source spanner.sh
     trap - ERR
     psql -c "CREATE TABLE records (key text PRIMARY KEY, value text)"
@@ -78,14 +91,14 @@ etcd_deploy() {
             -e 's|b=https://b.example.com|db2=https://db2|' \
             -e 's|c=https://c.example.com|db3=https://db3|' \
             /usr/share/doc/synod/deploy/synod.toml >synod.toml
+        echo "election-timeout = $ELECTION_MILLISECONDS" >>synod.toml
         install -d -m 700 synod
         tee synod/{ca,peer-ca}.crt <"$ca" >/dev/null
         tee synod/{node,peer}.crt <"secrets/$node/tls.crt" >/dev/null
         tee synod/{node,peer}.key <"secrets/$node/tls.key" >/dev/null
         scp -rp synod.toml synod "$node:/etc"
-        printf '%s\n' '[Service]' LoadCredential=tls:/etc/synod | ssh "$node" "
-            install -D -m 644 /dev/stdin /etc/systemd/system/synod.service.d/tls.conf &&
-            systemctl enable --quiet --now --no-block synod"
+        extend_unit "$node" tls LoadCredential=tls:/etc/synod
+        ssh "$node" systemctl enable --quiet --now --no-block synod
     done
     await_cluster
 }
