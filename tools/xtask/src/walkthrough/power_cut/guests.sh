@@ -19,6 +19,8 @@ fi
 # The console also gets the journal, whose end a cut would take from the disk.
 kernel_flags="root=/dev/vda rw init=/lib/systemd/systemd net.ifnames=0 console=ttyS0 quiet"
 kernel_flags+=" systemd.journald.forward_to_console=1 systemd.mask=serial-getty@ttyS0.service"
+# Without periodic writeback, unsynced data stays in the page cache however late the cut comes.
+kernel_flags+=" sysctl.vm.dirty_writeback_centisecs=0"
 
 create_guest() {
     local root=$1/root
