@@ -21,6 +21,8 @@ kernel_flags="root=/dev/vda rw init=/lib/systemd/systemd net.ifnames=0 console=t
 kernel_flags+=" systemd.journald.forward_to_console=1 systemd.mask=serial-getty@ttyS0.service"
 # Without periodic writeback, unsynced data stays in the page cache however late the cut comes.
 kernel_flags+=" sysctl.vm.dirty_writeback_centisecs=0"
+# Each commit of ext4's journal flushes the drive, by default every 5 s. That hides missing syncs.
+kernel_flags+=" rootflags=commit=3600"
 
 create_guest() {
     local root=$1/root
