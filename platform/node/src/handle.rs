@@ -8,12 +8,16 @@ use served::{Report, Served};
 use tokio::sync::{Mutex, mpsc};
 
 use crate::detours::Detours;
+use crate::housekeeping::housekeeping;
 use crate::peers::Question;
 use crate::request_queue::{RequestError, RequestQueue};
 use crate::status::Status;
 
 /// The time after which an event loop counts as hung for a report. Probes wait about as long.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time between two looks at the health of the disk.
+const HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A running node as its clients and operators see it. Its clones refer to the same node. Calls get
 /// their replies only while [`Node::run`](crate::Node::run) is polled.
@@ -76,7 +80,20 @@ impl<P: Served> Handle<P> {
         self.queue.wake();
     }
 
-    /// Asks the node to stop. New calls fail from now on.
+    /// Makes a call whenever the disk becomes [slow](crate::health::Health::is_disk_slow), and
+    /// whenever that ends, until the node stops.
+    pub async fn report_slow_disk(self, call: fn(bool) -> P::Call) {
+        let mut was_slow = false;
+        while !self.queue.is_stopping() {
+            tokio::time::sleep(HEALTH_INTERVAL).await;
+            let is_slow = self.status.health().is_disk_slow();
+            if is_slow != was_slow && housekeeping(self.call(call(is_slow), 0)).await.is_ok() {
+                was_slow = is_slow;
+            }
+        }
+    }
+
+    /// Asks the node to stop. New calls of clients fail from now on.
     pub fn stop(&self) {
         _ = self.queue.stop(); // It fails only if the event loop has ended.
     }

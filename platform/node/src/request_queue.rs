@@ -105,6 +105,8 @@ pub struct RequestQueue<O, R> {
     /// No client waits for requests with lower numbers.
     first_pending: AtomicU64,
     stopping: SetOnce<()>,
+    /// Whether the event loop has ended. It changes under the lock of the pending requests.
+    has_ended: AtomicBool,
     /// The number of requests that got no response in time.
     failed: AtomicU64,
     /// The latencies of the other requests.
@@ -180,6 +182,7 @@ impl<O, R> RequestQueue<O, R> {
             may_sample: AtomicBool::new(true),
             first_pending: AtomicU64::new(1),
             stopping: SetOnce::new(),
+            has_ended: AtomicBool::new(false),
             failed: AtomicU64::new(0),
             durations: Arc::default(),
             timeout_checks: TIMEOUT_CHECKS,
@@ -262,16 +265,18 @@ impl<O, R> RequestQueue<O, R> {
         respond: Respond<R>,
         traced: Option<Arc<TracedCall>>,
     ) {
-        if self.is_stopping() {
+        let is_from_client = !is_housekeeping();
+        let mut pending = lock(&self.pending);
+        // A process needs the results of its own jobs to finish its work before it exits.
+        if self.is_stopping() && (is_from_client || self.has_ended.load(Ordering::Relaxed)) {
+            drop(pending);
             return respond(Err(RequestError::Stopping));
         }
-        let mut pending = lock(&self.pending);
         if !pending.has_room(bytes) {
             drop(pending);
             return respond(Err(RequestError::Overloaded));
         }
         let submitted = Instant::now();
-        let is_from_client = !is_housekeeping();
         let number =
             pending.push(PendingRequest { respond, bytes, submitted, deadline, is_from_client });
         let must_wake = {
@@ -459,6 +464,7 @@ impl<O, R> RequestQueue<O, R> {
     pub fn fail_pending(&self) {
         let requests = {
             let mut pending = lock(&self.pending);
+            self.has_ended.store(true, Ordering::Relaxed);
             let next = pending.next();
             pending.take_before(next)
         };

@@ -44,6 +44,9 @@ pub trait Served:
     /// Work that takes too long for the event loop, or [`model::Never`].
     type Work: Work;
 
+    /// The least time that it gets to exit after [`Input::Stop`]. It also gets an election timeout.
+    const STOP_TIME: core::time::Duration = core::time::Duration::ZERO;
+
     /// Describes the process for metrics, probes and the console. It must take constant time in the
     /// size of the state.
     fn report(&self) -> Report;

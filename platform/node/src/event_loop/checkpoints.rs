@@ -19,8 +19,8 @@ const EARLY_DIVISOR: u64 = 4;
 /// checkpoints thus occupy the disk for at most a third of the time.
 const EARLY_PAUSE: u32 = 2;
 
-/// The pause after a checkpoint for which the disk had no space.
-const FULL_DISK_PAUSE: Duration = Duration::from_secs(10);
+/// The pause after a checkpoint that has lacked space or a file descriptor.
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
 
 /// On a full disk, a checkpoint is worth its writes if it frees a sixteenth of its size.
 const FULL_DISK_DIVISOR: u64 = 16;
@@ -40,7 +40,7 @@ pub struct Checkpoints {
     writing_since: Option<Instant>,
     /// The time from which an early checkpoint is allowed.
     rested_at: Instant,
-    /// The time of the next attempt, if the disk was full at the last one.
+    /// The time of the next attempt, if the last one has lacked something.
     retry_at: Option<Instant>,
     /// The size of the log when the last checkpoint began.
     begun_at: u64,
@@ -116,8 +116,8 @@ impl Checkpoints {
     /// Notices the end of a checkpoint.
     ///
     /// # Errors
-    /// Fails if the disk failed while it was written. A full disk is harmless, because the log
-    /// still has everything.
+    /// Fails if the disk failed while it was written. A lack of space or of descriptors is
+    /// harmless, because the log still has everything.
     pub fn poll(&mut self) -> Result<(), LogError> {
         let Ok(result) = self.results.try_recv() else { return Ok(()) };
         let took = self.writing_since.take().map(|since| since.elapsed()).unwrap_or_default();
@@ -125,11 +125,14 @@ impl Checkpoints {
         match result {
             Err(error) if error.is_disk_full() => {
                 tracing::warn!(event = "no-space", "{error}. Free some space on the disk");
-                self.retry_at = Some(self.rested_at + FULL_DISK_PAUSE);
-                Ok(())
             }
-            result => result,
+            Err(error) if error.lacks_descriptors() => {
+                tracing::warn!(event = "open-files", "{error}. Raise LimitNOFILE or ulimit -n");
+            }
+            result => return result,
         }
+        self.retry_at = Some(self.rested_at + RETRY_PAUSE);
+        Ok(())
     }
 }
 
@@ -143,6 +146,8 @@ impl Drop for Checkpoints {
 
 #[cfg(test)]
 mod tests {
+    use rustix::io::Errno;
+
     use super::*;
 
     #[test]
@@ -158,12 +163,11 @@ mod tests {
     }
 
     #[test]
-    fn a_checkpoint_is_repeated_only_if_the_disk_was_full() {
+    fn a_checkpoint_is_repeated_only_if_it_lacked_space_or_descriptors() {
         let mut checkpoints = Checkpoints::start(0, 100).expect("A thread can be started.");
-        for (kind, is_harmless) in
-            [(io::ErrorKind::StorageFull, true), (io::ErrorKind::Other, false)]
+        for (code, is_harmless) in [(Errno::NOSPC, true), (Errno::MFILE, true), (Errno::IO, false)]
         {
-            let error = LogError::Io { action: "write", path: "file".into(), source: kind.into() };
+            let error = LogError::Io { action: "write", path: "file".into(), source: code.into() };
             checkpoints.begin(100, 0, Box::new(|| Err(error)));
             let mut result = Ok(());
             while checkpoints.writing_since.is_some() {
@@ -171,7 +175,7 @@ mod tests {
             }
             assert_eq!(result.is_ok(), is_harmless);
             let is_due = |pause| checkpoints.is_due(100, 0, checkpoints.rested_at + pause);
-            assert_eq!([Duration::ZERO, FULL_DISK_PAUSE].map(is_due), [false, is_harmless]);
+            assert_eq!([Duration::ZERO, RETRY_PAUSE].map(is_due), [false, is_harmless]);
         }
     }
 }

@@ -175,7 +175,7 @@ impl<P: Served> EventLoop<P> {
             responses: Vec::new(),
             tracer: Tracer::new(start),
             unreadable_at: None,
-            stop_timeout,
+            stop_timeout: stop_timeout.max(P::STOP_TIME),
             stop_at: None,
             exit: None,
         })

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{error, fmt, io};
 
+use rustix::io::Errno;
+
 use super::format::{Identity, MAX_FRAME};
 
 /// An error of the log. `I` names the owner of a log.
@@ -77,6 +79,12 @@ impl<I> LogError<I> {
         use io::ErrorKind::{QuotaExceeded, StorageFull};
         let LogError::Io { source, .. } = self else { return false };
         matches!(source.kind(), StorageFull | QuotaExceeded)
+    }
+
+    /// Returns whether the process or the machine had no file descriptor left.
+    pub(crate) fn lacks_descriptors(&self) -> bool {
+        let LogError::Io { source, .. } = self else { return false };
+        matches!(Errno::from_io_error(source), Some(Errno::MFILE | Errno::NFILE))
     }
 
     /// Returns the file that is damaged or missing, if that is the error.

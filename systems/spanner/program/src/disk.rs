@@ -23,20 +23,15 @@ pub fn directory(config: &Config) -> Directory {
     Directory::new::<LocalDisk>(Bytes::copy_from_slice(path.as_os_str().as_bytes()))
 }
 
-/// Tells a node whether a full disk refuses new rows, and whether its disk is slow, until it stops.
+/// Tells a node whether a full disk refuses new rows, until it stops.
 pub async fn pass_health(node: Handle<StoredNode>) {
     let mut has_lacked_room = false;
-    let mut was_slow = false;
     while !node.queue().is_stopping() {
         tokio::time::sleep(INTERVAL).await;
         let lacks_room = node.status().health().check_room().is_err();
         if lacks_room != has_lacked_room && node.call(Call::LacksRoom(lacks_room), 0).await.is_ok()
         {
             has_lacked_room = lacks_room;
-        }
-        let is_slow = node.status().health().is_disk_slow();
-        if is_slow != was_slow && node.call(Call::SlowDisk(is_slow), 0).await.is_ok() {
-            was_slow = is_slow;
         }
     }
 }
