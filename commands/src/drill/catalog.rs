@@ -36,12 +36,24 @@ pub enum Procedure {
     CutLink,
     /// Slow each disk down in turn; within 30 s, the clients of the others must not wait for it
     SlowDisk,
+    /// Let a node catch up over 16 Mbit/s; at most 1.5 times its data may cross the link
+    NarrowLink,
+    /// Give each node a tenth of the time; writes may be slow, but none may fail
+    SlowProcessor,
+    /// Let all nodes run out of file descriptors, and then fail their syncs, for a while
+    PassingErrors,
+    /// Run mixed load and faults for --soak-seconds; memory, disk and descriptors must stay level
+    Soak,
 }
 
 impl Procedure {
-    /// Returns whether it runs only if it is named. These need a quiet machine.
+    /// Returns whether it runs only if it is named. These take long, or need a quiet machine.
     pub(super) fn is_optional(self) -> bool {
-        matches!(self, Procedure::Handover | Procedure::CutLink | Procedure::SlowDisk)
+        use Procedure::*;
+        matches!(
+            self,
+            Handover | CutLink | SlowDisk | NarrowLink | SlowProcessor | PassingErrors | Soak
+        )
     }
 }
 

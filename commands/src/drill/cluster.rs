@@ -7,20 +7,23 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::TcpStream;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::{fs, io, thread};
 
 use children::{Exit, free_ports};
 use model::NodeId;
+use node::Gate;
 use node::request_queue::lock;
 
+use super::alerts::Alert;
 use super::audit::Audit;
 use super::ledger::Ledger;
-use super::links::Link;
+use super::links::{Condition, Link};
 use super::load::{Load, Progress, Writer};
-use super::records::{RecordError, block_on, metrics, request};
+use super::records::{RecordError, Scrape, block_on, request, scrape};
 use super::runbook::{Departure, Design, Machine, Runbook, Start};
 use super::shell::{Job, POLL_INTERVAL, Shell, at, path_flag};
-use crate::failure::{DAMAGED_LOG, UNKNOWN};
+use super::slots::SlotConnector;
+use crate::failure::{DAMAGED_LOG, UNKNOWN, VIOLATION};
 
 /// The nodes that found each cluster.
 pub const FOUNDERS: [NodeId; 3] = [NodeId(0), NodeId(1), NodeId(2)];
@@ -51,6 +54,8 @@ pub struct Cluster<'a> {
     pub has_gates: bool,
     /// Whether the founders reach each other through proxies.
     pub has_proxies: bool,
+    /// Whether nodes may run another release, which may lack the metrics of an alert.
+    pub has_other_release: bool,
     links: Vec<Link>,
     number: u64,
     /// All nodes so far, by their number.
@@ -79,6 +84,7 @@ impl<'a> Cluster<'a> {
             runbook,
             has_gates: false,
             has_proxies: false,
+            has_other_release: false,
             links: Vec::new(),
             number: 0,
             machines: Vec::new(),
@@ -94,6 +100,10 @@ impl<'a> Cluster<'a> {
 
     pub fn machine(&self, node: NodeId) -> Machine {
         self.machines[node.index()].clone()
+    }
+
+    pub fn slots(&self) -> SlotConnector {
+        self.runbook.slots().expect("A system without this client is exempt.")
     }
 
     pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -265,11 +275,35 @@ impl<'a> Cluster<'a> {
         self.writers.remove(&node);
     }
 
-    /// Cuts the link between two founders, or repairs it.
-    pub fn set_cut(&self, ends: [NodeId; 2], is_cut: bool) {
+    /// Starts the nodes again that have exited with an error, as their systemd units would.
+    pub fn restart_failed(&mut self) -> Step {
+        for node in Vec::from_iter(self.running.keys().copied()) {
+            let Some(exit) = self.running[&node].exit() else { continue };
+            if ![VIOLATION, UNKNOWN].iter().any(|code| exit.code == Some(i32::from(*code))) {
+                return Err(format!("{node} needs an operator: {exit}"));
+            }
+            self.shell.note(format_args!("{node} has exited, and its supervisor starts it again"));
+            self.running.insert(node, self.spawn(&self.usual_start(node), &[])?);
+        }
+        Ok(())
+    }
+
+    /// Returns the process of a running node.
+    pub fn job(&self, node: NodeId) -> &Job {
+        &self.running[&node]
+    }
+
+    pub fn gate(&self, node: NodeId) -> Step<Gate> {
+        assert!(self.has_gates, "The procedure has asked for gates.");
+        let path = self.machine(node).gate();
+        Gate::open(&path).map_err(at(&path))
+    }
+
+    /// Impairs the link between two founders, or repairs it.
+    pub fn set_link(&self, ends: [NodeId; 2], condition: &Condition) {
         assert!(self.has_proxies, "The procedure has asked for proxies.");
         let links = self.links.iter().filter(|it| ends.contains(&it.from) && ends.contains(&it.to));
-        links.for_each(|link| link.set_cut(is_cut));
+        links.for_each(|link| link.set(condition));
     }
 
     /// Returns how the client of a node fares.
@@ -329,8 +363,8 @@ impl<'a> Cluster<'a> {
         Ok(())
     }
 
-    /// Waits until every node answers writes with an error, and admits that at `/health` and in its
-    /// metrics.
+    /// Waits until every node answers writes with an error, and admits that at `/health` and by
+    /// alerts.
     pub fn await_refusals(&self) -> Step {
         self.shell.note("waiting for refused writes, and for /health to fail");
         for (node, writer) in &self.writers {
@@ -346,12 +380,28 @@ impl<'a> Cluster<'a> {
                 Err(why) => Err(format!("{node}: {why}")),
                 Ok(()) => Err(format!("{node} passes /health while it refuses every write")),
             })?;
-            let metrics = block_on(metrics(self.runbook.probes(&self.machine(*node))));
-            if hides_failures(&metrics.map_err(|why| format!("{node}: {why}"))?) {
-                return Err(format!("{node} counts no failure while it refuses every write"));
-            }
+            self.await_alert(*node, &[Alert::RequestsFail])?;
+            self.await_alert(*node, &[Alert::DiskFull, Alert::Unhealthy, Alert::NotReady])?;
         }
         Ok(())
+    }
+
+    /// Waits until a node raises one of some alerts.
+    pub fn await_alert(&self, node: NodeId, alerts: &[Alert]) -> Step {
+        self.shell.note(format_args!("waiting for an alert of {node}: {alerts:?}"));
+        self.wait(|| {
+            let scrape = self.scrape(node)?;
+            let is_raised = |it: &Alert| it.is_raised(&scrape).unwrap_or(self.has_other_release);
+            if !alerts.iter().any(is_raised) {
+                return Err(format!("{node} raises none of the alerts {alerts:?}"));
+            }
+            Ok(())
+        })
+    }
+
+    pub fn scrape(&self, node: NodeId) -> Step<Scrape> {
+        let address = self.runbook.probes(&self.machine(node));
+        block_on(scrape(address)).map_err(|why| format!("{node}: {why}"))
     }
 
     /// Checks that all running nodes have the acknowledged records, and agree on the others.
@@ -425,6 +475,15 @@ impl<'a> Cluster<'a> {
         Ok(())
     }
 
+    /// Lets time pass while a fault lasts.
+    pub fn idle(&self, time: Duration) -> Step {
+        let end = Instant::now() + time;
+        while let Some(left) = end.checked_duration_since(Instant::now()) {
+            thread::park_timeout(left.min(MAX_POLL_INTERVAL));
+        }
+        self.watch()
+    }
+
     /// Waits until a condition holds. Its error says what is missing.
     pub fn wait(&self, condition: impl Fn() -> Step) -> Step {
         let began = Instant::now();
@@ -457,12 +516,14 @@ impl Drop for Cluster<'_> {
     }
 }
 
-/// Returns whether a scrape counts responses, but no failed one. An earlier release counts none.
-fn hides_failures(metrics: &str) -> bool {
-    let is_counted =
-        |line: &&str| line.starts_with("synod_responses_total{") && !line.ends_with(" 0");
-    let counted = Vec::from_iter(metrics.lines().filter(is_counted));
-    !counted.is_empty() && !counted.iter().any(|line| line.contains("\"failed\""))
+/// Returns the two other founders.
+pub fn others(node: NodeId) -> [NodeId; 2] {
+    [1, 2].map(|step| FOUNDERS[(node.index() + step) % FOUNDERS.len()])
+}
+
+/// Describes the failure of a write to a gate.
+pub fn at_gate(error: io::Error) -> String {
+    format!("cannot inject a fault: {error}")
 }
 
 /// Returns whether a node has decided to exit. A removed one does so with the code 0. An error of

@@ -14,6 +14,7 @@ use super::cluster::Cluster;
 use super::report::{Outcome, Report, Verdict};
 use super::runbook::Runbook;
 use super::shell::Shell;
+use super::soak::SoakFlags;
 use super::{impairments, procedures, workers};
 use crate::failure::{Failure, conclude};
 use crate::file;
@@ -29,7 +30,8 @@ one was not run. A procedure that fails keeps its commands, logs and data.
 
   synod drill --jobs 4                         the usual procedures, four at a time
   synod drill lost-majority --trace            one procedure, command by command
-  synod drill upgrade --upgrade-from FILE      a rehearsal of the upgrade from that program";
+  synod drill upgrade --upgrade-from FILE      a rehearsal of the upgrade from that program
+  synod drill soak --soak-chart soak.html      an hour of load and faults, with charts";
 
 /// The arguments of `drill`.
 #[derive(Args)]
@@ -52,6 +54,8 @@ pub struct Drill {
     #[arg(long, value_name = "SECONDS", default_value_t = 90,
         value_parser = value_parser!(u64).range(1..=86_400))]
     step_timeout: u64,
+    #[command(flatten)]
+    soak: SoakFlags,
     /// How many procedures run at the same time
     #[arg(long, value_name = "COUNT", default_value_t = 1,
         value_parser = value_parser!(u8).range(1..))]
@@ -79,8 +83,7 @@ impl Drill {
         }
         let chosen = self.choose()?;
         let root = self.create_root()?;
-        let design = runbook.design();
-        let exemption = |it| runbook.exemption(it).or_else(|| impairments::exemption(it, design));
+        let exemption = |it| runbook.exemption(it).or_else(|| impairments::exemption(it, runbook));
         let unstarted = |procedure| match exemption(procedure) {
             Some(why) => Outcome::unchecked(procedure, Verdict::NotApplicable, why),
             None => Outcome::unchecked(procedure, Verdict::NotRun, "it has not begun"),
@@ -123,6 +126,7 @@ impl Drill {
                 "the procedure upgrade and --upgrade-from need each other: give both or none",
             ));
         }
+        self.soak.check(chosen.contains(&Procedure::Soak))?;
         Ok(chosen)
     }
 
@@ -173,7 +177,8 @@ impl Drill {
             began: Instant::now(),
         };
         let mut cluster = Cluster::new(shell, runbook, self.writes);
-        let reason = procedures::perform(procedure, &mut cluster, &program).err();
+        cluster.has_other_release = self.program.is_some() || procedure == Procedure::Upgrade;
+        let reason = procedures::perform(procedure, &mut cluster, &program, &self.soak).err();
         cluster.shell.note(reason.as_deref().unwrap_or("passed"));
         Ok(Outcome {
             name: procedure.to_string(),

@@ -5,15 +5,15 @@
 use std::time::{Duration, Instant};
 
 use model::NodeId;
-use node::Gate;
 
+use super::alerts::Alert;
 use super::catalog::Procedure;
-use super::cluster::{Cluster, FOUNDERS, Step};
-use super::runbook::Design;
-use super::shell::at;
+use super::cluster::{Cluster, FOUNDERS, Step, at_gate, others};
+use super::links::Condition;
+use super::runbook::{Design, Runbook};
 
 /// The time that a slow disk adds to each sync, as a throttled volume does.
-const SYNC_DELAY: Duration = Duration::from_millis(300);
+pub const SYNC_DELAY: Duration = Duration::from_millis(300);
 
 /// The time that a cluster has to work around a slow disk.
 const ADAPTATION: Duration = Duration::from_secs(30);
@@ -21,14 +21,19 @@ const ADAPTATION: Duration = Duration::from_secs(30);
 /// The rise of a latency that counts as noise, besides a half of it.
 const NOISE: Duration = Duration::from_millis(10);
 
-/// Returns why a procedure does not apply to a design, if it does not.
-pub fn exemption(procedure: Procedure, design: Design) -> Option<&'static str> {
-    match (procedure, design) {
-        (_, Design::Consensus | Design::Leaderless) => None,
-        (Procedure::CutLink | Procedure::SlowDisk, Design::Stateless) => {
+/// Returns why a procedure does not apply to a system's design or client, if it does not.
+pub fn exemption(procedure: Procedure, runbook: &dyn Runbook) -> Option<&'static str> {
+    let design = runbook.design();
+    match procedure {
+        Procedure::CutLink | Procedure::SlowDisk if design == Design::Stateless => {
             Some("another system replicates its data")
         }
-        (Procedure::CutLink | Procedure::SlowDisk, _) => Some("a write waits for no other node"),
+        Procedure::CutLink | Procedure::SlowDisk if !design.has_quorums() => {
+            Some("a write waits for no other node")
+        }
+        Procedure::NarrowLink | Procedure::Soak if runbook.slots().is_none() => {
+            Some("the drill has no client for its large values")
+        }
         _ => None,
     }
 }
@@ -57,34 +62,44 @@ pub fn cut_link(cluster: &mut Cluster<'_>) -> Step {
     for third in FOUNDERS {
         let ends @ [near, far] = others(third);
         cluster.shell.note(format_args!("the link between {near} and {far} is cut"));
-        cluster.set_cut(ends, true);
-        FOUNDERS.iter().for_each(|node| cluster.demand_writes(*node));
-        cluster.wait(|| {
-            let serves = |node| cluster.progress(node).due == 0;
-            if !serves(third) || !ends.into_iter().any(serves) {
-                return Err(format!("no majority serves without the link of {near} and {far}"));
-            }
-            let lies = |node: &NodeId| !serves(*node) && cluster.probe(*node, "/readyz").is_ok();
-            match ends.into_iter().find(lies) {
-                Some(node) => Err(format!("{node} is ready, and takes no writes")),
-                None => Ok(()),
-            }
-        })?;
+        cluster.set_link(ends, &Condition::Silent);
+        await_majority(cluster, third)?;
+        cluster.shell.note("the connections over that link end");
+        cluster.set_link(ends, &Condition::Closed);
+        cluster.await_alert(near, &[Alert::MemberUnreachable])?;
+        cluster.await_alert(far, &[Alert::MemberUnreachable])?;
+        await_majority(cluster, third)?;
         cluster.shell.note("the link is repaired");
-        cluster.set_cut(ends, false);
+        cluster.set_link(ends, &Condition::Sound);
         cluster.await_ready()?;
         cluster.await_writes()?;
     }
     Ok(())
 }
 
+/// Waits until a node and one of the others take writes, and the last is ready only if it does too.
+fn await_majority(cluster: &Cluster<'_>, third: NodeId) -> Step {
+    let ends @ [near, far] = others(third);
+    FOUNDERS.iter().for_each(|node| cluster.demand_writes(*node));
+    cluster.wait(|| {
+        let serves = |node| cluster.progress(node).due == 0;
+        if !serves(third) || !ends.into_iter().any(serves) {
+            return Err(format!("no majority serves without the link of {near} and {far}"));
+        }
+        let lies = |node: &NodeId| !serves(*node) && cluster.probe(*node, "/readyz").is_ok();
+        match ends.into_iter().find(lies) {
+            Some(node) => Err(format!("{node} is ready, and takes no writes")),
+            None => Ok(()),
+        }
+    })
+}
+
 pub fn slow_disk(cluster: &mut Cluster<'_>) -> Step {
     for node in FOUNDERS {
-        let path = cluster.machine(node).gate();
-        let gate = Gate::open(&path).map_err(at(&path))?;
+        let gate = cluster.gate(node)?;
         let before = measure_latency(cluster, &others(node))?;
         cluster.shell.note(format_args!("each sync of {node} takes {SYNC_DELAY:?} longer"));
-        gate.set_sync_delay(SYNC_DELAY).map_err(at(&path))?;
+        gate.set_sync_delay(SYNC_DELAY).map_err(at_gate)?;
         let began = Instant::now();
         loop {
             let is_last = began.elapsed() >= ADAPTATION;
@@ -103,7 +118,8 @@ pub fn slow_disk(cluster: &mut Cluster<'_>) -> Step {
                 ));
             }
         }
-        gate.set_sync_delay(Duration::ZERO).map_err(at(&path))?;
+        cluster.await_alert(node, &[Alert::Unhealthy])?;
+        gate.set_sync_delay(Duration::ZERO).map_err(at_gate)?;
         cluster.await_health()?;
     }
     Ok(())
@@ -119,8 +135,4 @@ fn measure_latency(cluster: &Cluster<'_>, nodes: &[NodeId]) -> Step<Duration> {
     cluster.await_writes_at(nodes)?;
     let (count, time) = totals();
     Ok((time - time_before) / (count - count_before))
-}
-
-fn others(node: NodeId) -> [NodeId; 2] {
-    [1, 2].map(|step| FOUNDERS[(node.index() + step) % FOUNDERS.len()])
 }

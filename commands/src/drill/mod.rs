@@ -4,11 +4,15 @@
 //!   command      the flags; one process for each procedure; the report
 //!   procedures   the steps of each procedure, for any system
 //!   impairments  those of the faults that leave a majority healthy
+//!   shortages    those in which nodes lack bandwidth, time, descriptors or a working disk
+//!   soak/        mixed load and faults for a long time   ── Slots: a system's second client
+//!   alerts       the conditions of the shipped alert rules
 //!   cluster      starts, stops and probes the nodes      ── Runbook: a system's command lines
 //!   load, audit  write numbered records, and read them   ── Records: a system's client
 //!   ledger       what was acknowledged, and whether the nodes' answers fit it
 //! ```
 
+mod alerts;
 mod audit;
 mod catalog;
 mod cluster;
@@ -22,6 +26,9 @@ mod records;
 mod report;
 mod runbook;
 mod shell;
+mod shortages;
+mod slots;
+mod soak;
 mod workers;
 
 pub use catalog::Procedure;
@@ -29,3 +36,4 @@ pub use command::Drill;
 pub use records::{Connector, RecordError, Records, post};
 pub use runbook::{Departure, Design, Machine, Runbook, Start};
 pub use shell::{Shell, path_flag};
+pub use slots::{SlotConnector, Slots};

@@ -2,7 +2,7 @@
 //!
 //! No node may exit unasked, and a removed one must exit with 0. Two nodes must serve while the
 //! third restarts or has a wrong clock, and a moved node must count for a quorum. On full disks,
-//! writes and `/health` must fail while reads continue, and the metrics must count the failures.
+//! writes and `/health` must fail while reads continue. Each of these faults must raise its alert.
 //! A node with wrong flags or an old directory must refuse to start, or do no harm.
 //!
 //! In Bigtable's `full-disks`, GFS has only its reserve left.
@@ -13,11 +13,13 @@ use std::time::Duration;
 use model::NodeId;
 use node::{DiskState, Gate};
 
+use super::alerts::Alert;
 use super::catalog::Procedure;
-use super::cluster::{Cluster, FOUNDERS, Step};
-use super::impairments;
+use super::cluster::{Cluster, FOUNDERS, Step, at_gate, others};
 use super::runbook::{Design, Machine, Start};
 use super::shell::at;
+use super::soak::SoakFlags;
+use super::{impairments, shortages, soak};
 
 const FIRST: NodeId = FOUNDERS[0];
 const SECOND: NodeId = FOUNDERS[1];
@@ -30,10 +32,16 @@ const MISTAKE: Duration = Duration::from_secs(3);
 const CLOCK_ERROR: Duration = Duration::from_secs(600);
 
 /// Founds a cluster, performs a procedure, and checks the data. An upgrade installs `program`.
-pub fn perform(procedure: Procedure, cluster: &mut Cluster<'_>, program: &Path) -> Step {
+pub fn perform(
+    procedure: Procedure,
+    cluster: &mut Cluster<'_>,
+    program: &Path,
+    soak_flags: &SoakFlags,
+) -> Step {
+    use Procedure::{CutLink, FullDisks, NarrowLink, PassingErrors, SlowDisk, Soak, WrongClock};
     cluster.has_gates =
-        matches!(procedure, Procedure::FullDisks | Procedure::WrongClock | Procedure::SlowDisk);
-    cluster.has_proxies = procedure == Procedure::CutLink;
+        matches!(procedure, FullDisks | WrongClock | SlowDisk | PassingErrors | Soak);
+    cluster.has_proxies = matches!(procedure, CutLink | NarrowLink | Soak);
     cluster.found(None)?;
     match procedure {
         Procedure::Restart => restart(cluster),
@@ -53,6 +61,10 @@ pub fn perform(procedure: Procedure, cluster: &mut Cluster<'_>, program: &Path) 
         Procedure::Handover => impairments::handover(cluster),
         Procedure::CutLink => impairments::cut_link(cluster),
         Procedure::SlowDisk => impairments::slow_disk(cluster),
+        Procedure::NarrowLink => shortages::narrow_link(cluster),
+        Procedure::SlowProcessor => shortages::slow_processor(cluster),
+        Procedure::PassingErrors => shortages::passing_errors(cluster),
+        Procedure::Soak => soak::perform(cluster, soak_flags),
     }?;
     cluster.finish()
 }
@@ -187,15 +199,17 @@ fn full_disks(cluster: &mut Cluster<'_>) -> Step {
 fn wrong_clock(cluster: &mut Cluster<'_>) -> Step {
     let error = CLOCK_ERROR.as_nanos() as i64;
     for node in FOUNDERS {
-        let path = cluster.machine(node).gate();
-        let gate = Gate::open(&path).map_err(at(&path))?;
+        let gate = cluster.gate(node)?;
         cluster.shell.note(format_args!("the clock of {node} jumps {CLOCK_ERROR:?} ahead"));
-        gate.move_clock(error).map_err(at(&path))?;
-        cluster.await_writes_at(&Vec::from_iter(FOUNDERS.into_iter().filter(|it| *it != node)))?;
+        gate.move_clock(error).map_err(at_gate)?;
+        cluster.await_writes_at(&others(node))?;
+        if cluster.runbook.design().has_quorums() {
+            cluster.await_alert(node, &[Alert::Unhealthy, Alert::NotReady])?;
+        }
         // The gate also moves the time since boot, which never goes back under a running process.
         cluster.stop(node)?;
         cluster.shell.note(format_args!("the clock of {node} is corrected"));
-        gate.move_clock(-error).map_err(at(&path))?;
+        gate.move_clock(-error).map_err(at_gate)?;
         cluster.start(&[node])?;
     }
     Ok(())
@@ -209,6 +223,9 @@ fn lost_majority(cluster: &mut Cluster<'_>) -> Step {
     hand_over_single_copies(cluster, FIRST)?;
     cluster.kill(FIRST)?;
     cluster.await_writes()?;
+    if cluster.runbook.design().has_quorums() {
+        cluster.await_alert(THIRD, &[Alert::MemberUnreachable])?;
+    }
     hand_over_single_copies(cluster, SECOND)?;
     cluster.kill(SECOND)?;
     match cluster.runbook.design() {

@@ -71,11 +71,21 @@ pub(super) async fn request(
     }
 }
 
-/// Returns the text of a node's metrics.
-pub(super) async fn metrics(node: SocketAddr) -> Result<String, RecordError> {
+/// The text of a node's metrics.
+pub(super) struct Scrape(pub String);
+
+impl Scrape {
+    /// Returns the value of a metric without labels.
+    pub fn value(&self, name: &str) -> Option<f64> {
+        let value = |line: &str| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok();
+        self.0.lines().find_map(value)
+    }
+}
+
+pub(super) async fn scrape(node: SocketAddr) -> Result<Scrape, RecordError> {
     let request = Request { host: &node.to_string(), path: "/metrics", token: None, body: None };
     match request.fetch(TcpStream::connect(node)).await {
-        Ok((_, body)) => Ok(String::from_utf8_lossy(&body).into()),
+        Ok((_, body)) => Ok(Scrape(String::from_utf8_lossy(&body).into())),
         Err(_) => Err(RecordError::Unanswered("/metrics does not answer".into())),
     }
 }
@@ -128,12 +138,12 @@ impl Session {
 /// The time limit of a request. Nodes give up on theirs after at most 15 s, and say why.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-async fn in_time<T>(request: Pending<'_, T>) -> Result<T, RecordError> {
+pub(super) async fn in_time<T>(request: Pending<'_, T>) -> Result<T, RecordError> {
     let result = tokio::time::timeout(REQUEST_TIMEOUT, request).await;
     result.unwrap_or_else(|_| Err(RecordError::Unanswered("no response in time".into())))
 }
 
-type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T, RecordError>> + 'a>>;
+pub(super) type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T, RecordError>> + 'a>>;
 
 trait ErasedRecords {
     fn insert(&mut self, number: u64) -> Pending<'_, ()>;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::catalog::Procedure;
 use super::records::Connector;
 use super::shell::Shell;
+use super::slots::SlotConnector;
 
 /// The growth of a log between two checkpoints: about a hundred records. Restarts and new members
 /// then meet checkpoints, as they do in an old cluster.
@@ -22,6 +23,11 @@ pub trait Runbook {
 
     /// Returns its client.
     fn connector(&self) -> Connector;
+
+    /// Returns its client for large values, which `narrow-link` and `soak` need.
+    fn slots(&self) -> Option<SlotConnector> {
+        None
+    }
 
     /// Returns why a procedure does not apply to the system, if it does not.
     fn exemption(&self, _procedure: Procedure) -> Option<&'static str> {
@@ -145,6 +151,11 @@ pub struct Start {
 }
 
 impl Design {
+    /// Returns whether a write waits for other nodes of the same system.
+    pub(super) fn has_quorums(self) -> bool {
+        matches!(self, Design::Consensus | Design::Leaderless)
+    }
+
     pub(super) fn may_lag(self) -> bool {
         matches!(self, Design::Leaderless | Design::FixedPrimary)
     }

@@ -150,6 +150,28 @@ impl Job {
         self.process.iter().for_each(Process::terminate);
     }
 
+    /// Pauses the process, or lets it go on.
+    pub fn pause(&self, pauses: bool) {
+        self.process.iter().for_each(|process| process.pause(pauses));
+    }
+
+    /// Sets the number of files that the process may have open, and returns its earlier limit.
+    #[cfg(target_os = "linux")]
+    pub fn limit_files(&self, limit: Option<u64>) -> io::Result<Option<u64>> {
+        use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+
+        // The system may have given the number of an exited process to another one.
+        let (Some(process), None) = (&self.process, self.exit()) else { return Ok(limit) };
+        let pid = Pid::from_raw(process.pid() as i32).expect("A child has a number.");
+        let new = Rlimit { current: limit, ..getrlimit(Resource::Nofile) };
+        Ok(prlimit(Some(pid), Resource::Nofile, new)?.current)
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    pub fn limit_files(&self, _: Option<u64>) -> io::Result<Option<u64>> {
+        Err(io::Error::other("only Linux can do that"))
+    }
+
     /// Returns the exit, or `None` if the process still runs after the timeout.
     pub fn wait(&self, timeout: Duration) -> Option<&Exit> {
         let began = Instant::now();

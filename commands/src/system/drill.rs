@@ -10,7 +10,9 @@ use super::addresses::{ADMIN, loopback};
 use super::definition::{Replication, Surroundings, System};
 use super::drill_profile::{BackupFlags, DrillProfile};
 use super::node_flags::NodeFlags;
-use crate::drill::{self, Connector, Departure, Design, Machine, Procedure, Runbook, Shell, Start};
+use crate::drill::{
+    self, Connector, Departure, Design, Machine, Procedure, Runbook, Shell, SlotConnector, Start,
+};
 use crate::failure::Failure;
 
 const NO_BACKUPS: &str = "it has no command for backups";
@@ -71,6 +73,10 @@ impl Runbook for SystemRunbook<'_> {
 
     fn connector(&self) -> Connector {
         self.profile.connector
+    }
+
+    fn slots(&self) -> Option<SlotConnector> {
+        self.profile.slots
     }
 
     fn exemption(&self, procedure: Procedure) -> Option<&'static str> {

@@ -7,12 +7,13 @@ use std::num::NonZeroU64;
 use serde_json::Value;
 
 use super::client::{Call, CallError, Client};
-use crate::drill::{Connector, Procedure, RecordError, Records};
+use crate::drill::{Connector, Procedure, RecordError, Records, SlotConnector, Slots};
 
 /// The ways in which operating a system differs from operating the others.
 #[must_use]
 pub struct DrillProfile {
     pub(super) connector: Connector,
+    pub(super) slots: Option<SlotConnector>,
     pub(super) exemptions: Vec<(Procedure, &'static str)>,
     pub(super) backup: Option<BackupFlags>,
     pub(super) secret_flag: Option<&'static str>,
@@ -41,6 +42,7 @@ impl DrillProfile {
     pub fn new<R: Records>() -> DrillProfile {
         DrillProfile {
             connector: Connector::of::<R>(),
+            slots: None,
             exemptions: Vec::new(),
             backup: None,
             secret_flag: None,
@@ -50,6 +52,11 @@ impl DrillProfile {
             has_members: true,
             has_costly_writes: false,
         }
+    }
+
+    /// Names its client for large values.
+    pub fn with_slots<S: Slots>(self) -> DrillProfile {
+        DrillProfile { slots: Some(SlotConnector::of::<S>()), ..self }
     }
 
     /// Names the flags with which `backup` and `restore` take a client address, in every release.

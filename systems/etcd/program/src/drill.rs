@@ -3,11 +3,15 @@
 use std::io;
 use std::net::SocketAddr;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use commands::drill::{
-    Connector, Departure, Design, Machine, RecordError, Records, Runbook, Shell, Start, path_flag,
-    post,
+    Connector, Departure, Design, Machine, RecordError, Records, Runbook, Shell, SlotConnector,
+    Slots, Start, path_flag, post,
 };
 use serde_json::{Value, json};
+
+/// The revisions between two compactions, and those that stay readable after one.
+const KEPT_REVISIONS: u64 = 500;
 
 /// The commands with which the store is operated.
 pub struct StoreRunbook;
@@ -23,6 +27,10 @@ impl Runbook for StoreRunbook {
 
     fn connector(&self) -> Connector {
         Connector::of::<Keys>()
+    }
+
+    fn slots(&self) -> Option<SlotConnector> {
+        Some(SlotConnector::of::<Keys>())
     }
 
     fn prepare_start(&self, shell: &Shell, start: &Start) -> Result<Vec<String>, String> {
@@ -93,6 +101,43 @@ impl Records for Keys {
             pair => Err(RecordError::Invalid(pair.to_string())),
         }
     }
+}
+
+impl Slots for Keys {
+    async fn open(node: SocketAddr) -> io::Result<Keys> {
+        Ok(Keys(node))
+    }
+
+    /// Also compacts the history now and then, as Kubernetes does.
+    async fn set(&mut self, slot: u64, value: Option<&str>) -> Result<(), RecordError> {
+        let mut request = json!({ "key": slot_key(slot) });
+        let mut path = "/v3/kv/deleterange";
+        if let Some(value) = value {
+            request["value"] = BASE64_STANDARD.encode(value).into();
+            path = "/v3/kv/put";
+        }
+        let response = post(self.0, path, &request).await?;
+        let revision = response["header"]["revision"].as_str().and_then(|it| it.parse().ok());
+        let revision: u64 = revision.ok_or_else(|| RecordError::Invalid(response.to_string()))?;
+        if revision > KEPT_REVISIONS && revision.is_multiple_of(KEPT_REVISIONS) {
+            let compaction = json!({ "revision": revision - KEPT_REVISIONS });
+            // The next one does the work of one that fails.
+            _ = post(self.0, "/v3/kv/compaction", &compaction).await;
+        }
+        Ok(())
+    }
+
+    async fn get(&mut self, slot: u64) -> Result<Option<String>, RecordError> {
+        let range = post(self.0, "/v3/kv/range", &json!({ "key": slot_key(slot) })).await?;
+        let Some(value) = range["kvs"][0]["value"].as_str() else { return Ok(None) };
+        let value = BASE64_STANDARD.decode(value);
+        let value = value.map_err(|why| RecordError::Invalid(why.to_string()))?;
+        Ok(Some(String::from_utf8_lossy(&value).into()))
+    }
+}
+
+fn slot_key(slot: u64) -> String {
+    BASE64_STANDARD.encode(format!("slot-{slot}"))
 }
 
 /// Returns a key in base64, which any twenty digits are.

@@ -24,7 +24,10 @@ const REGISTERS: u64 = 4;
 const ROWS: u64 = 100_000;
 
 /// The greatest size of a response to these statements.
-const MAX_RESPONSE: usize = 64 << 10;
+const MAX_RESPONSE: usize = 1 << 20;
+
+const SERIALIZATION_FAILURE: &str = "40001";
+const UNDEFINED_TABLE: &str = "42P01";
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS synod_rows (id int PRIMARY KEY, value bigint)";
 
@@ -82,8 +85,8 @@ impl Client for Session {
         loop {
             // After these two errors, the transaction has certainly had no effect.
             let has_table = match self.transact(call).await {
-                Err(Problem::Refused(code, _)) if code == "40001" => true,
-                Err(Problem::Refused(code, _)) if code == "42P01" => false,
+                Err(Problem::Refused(code, _)) if code == SERIALIZATION_FAILURE => true,
+                Err(Problem::Refused(code, _)) if code == UNDEFINED_TABLE => false,
                 Err(refused @ Problem::Refused(..)) => {
                     self.query("ROLLBACK").await?;
                     return Err(refused.into());
@@ -126,16 +129,39 @@ impl Session {
         Ok(steps.into())
     }
 
+    /// Runs a statement on a table, which `create` makes if it is missing. Returns its one value.
+    pub(crate) async fn execute(
+        &mut self,
+        statement: &str,
+        create: &str,
+    ) -> Result<Option<String>, CallError> {
+        loop {
+            match self.query_text(statement).await {
+                Err(Problem::Refused(code, _)) if code == SERIALIZATION_FAILURE => {}
+                Err(Problem::Refused(code, _)) if code == UNDEFINED_TABLE => {
+                    self.query(create).await?;
+                }
+                result => return Ok(result?),
+            }
+        }
+    }
+
     /// Runs a statement that returns at most one number.
     async fn query(&mut self, text: &str) -> Result<Option<u64>, Problem> {
+        let value = self.query_text(text).await?;
+        value.map(|it| it.parse().map_err(|_| invalid(format!("a row of {text}")))).transpose()
+    }
+
+    /// Runs a statement that returns at most one value.
+    async fn query_text(&mut self, text: &str) -> Result<Option<String>, Problem> {
         Writer::new(&mut self.output.buffer, b'Q').text(text);
         let mut result = Ok(None);
         loop {
             match self.receive().await {
                 Ok((b'Z', _)) => return result,
                 Ok((b'D', row)) => {
-                    let number = parse_row(&row).filter(|_| matches!(result, Ok(None)));
-                    result = Ok(Some(number.ok_or_else(|| invalid(format!("a row of {text}")))?));
+                    let value = parse_row(&row).filter(|_| matches!(result, Ok(None)));
+                    result = Ok(Some(value.ok_or_else(|| invalid(format!("a row of {text}")))?));
                 }
                 Ok(_) => {}
                 Err(refused @ Problem::Refused(..)) => result = Err(refused),
@@ -194,10 +220,10 @@ impl Session {
     }
 }
 
-fn parse_row(row: &[u8]) -> Option<u64> {
+fn parse_row(row: &[u8]) -> Option<String> {
     let mut row = Reader(row);
     row.count().ok().filter(|count| *count == 1)?;
-    str::from_utf8(row.value().ok()??).ok()?.parse().ok()
+    str::from_utf8(row.value().ok()??).ok().map(String::from)
 }
 
 fn invalid(what: impl Into<String>) -> Problem {

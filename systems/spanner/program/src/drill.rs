@@ -3,11 +3,13 @@
 use std::io;
 use std::net::SocketAddr;
 
-use commands::drill::{RecordError, Records};
+use commands::drill::{RecordError, Records, Slots};
 use commands::system::{Call, Client};
 use serde_json::json;
 
 use crate::client::Session;
+
+const CREATE: &str = "CREATE TABLE IF NOT EXISTS synod_slots (id int PRIMARY KEY, value text)";
 
 impl Records for Session {
     async fn open(node: SocketAddr) -> io::Result<Session> {
@@ -28,6 +30,29 @@ impl Records for Session {
             values if values == [Some(number); 2] => Ok(true),
             _ => Err(RecordError::Invalid(format!("a part of a transaction, {steps}"))),
         }
+    }
+}
+
+impl Slots for Session {
+    async fn open(node: SocketAddr) -> io::Result<Session> {
+        Session::connect(node).await
+    }
+
+    async fn set(&mut self, slot: u64, value: Option<&str>) -> Result<(), RecordError> {
+        let statement = match value {
+            Some(value) => format!(
+                "INSERT INTO synod_slots VALUES ({slot}, '{value}') \
+                 ON CONFLICT (id) DO UPDATE SET value = excluded.value"
+            ),
+            None => format!("DELETE FROM synod_slots WHERE id = {slot}"),
+        };
+        self.execute(&statement, CREATE).await?;
+        Ok(())
+    }
+
+    async fn get(&mut self, slot: u64) -> Result<Option<String>, RecordError> {
+        let select = format!("SELECT value FROM synod_slots WHERE id = {slot}");
+        Ok(self.execute(&select, CREATE).await?)
     }
 }
 

@@ -132,7 +132,8 @@ impl System for Spanner {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Some(DrillProfile::new::<client::Session>().with_peer_backups("--from", "--into"))
+        let profile = DrillProfile::new::<client::Session>().with_slots::<client::Session>();
+        Some(profile.with_peer_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
@@ -197,6 +198,7 @@ impl Replication for Sharding {
         let flags = self.0.clone();
         tokio::spawn(crate::quorums::watch(node.clone()));
         tokio::spawn(disk::pass_health(node.clone()));
+        tokio::spawn(node.clone().report_slow_disk(spanner::Call::SlowDisk));
         if let Some(region) = flags.preferred_region.clone() {
             tokio::spawn(crate::quorums::watch_preference(node.clone(), region));
         }

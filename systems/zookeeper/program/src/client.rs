@@ -11,6 +11,7 @@
 use std::io;
 use std::net::SocketAddr;
 
+use commands::drill::{RecordError, Slots};
 use commands::system::{Call, CallError, Client};
 use histories::ModelName;
 use model::Random;
@@ -90,6 +91,27 @@ impl Client for Session {
             }),
         }
         self.response(Error::NoNode).await.map(|_| Value::Null)
+    }
+}
+
+impl Slots for Session {
+    async fn open(node: SocketAddr) -> io::Result<Session> {
+        Session::connect(node).await
+    }
+
+    async fn set(&mut self, slot: u64, value: Option<&str>) -> Result<(), RecordError> {
+        let path = format!("/slot-{slot}");
+        if let Some(value) = value {
+            return Ok(self.put(&path, value.as_bytes()).await?);
+        }
+        self.send(op::DELETE, |it| it.text(&path).int(ANY_VERSION));
+        self.response(Error::NoNode).await?;
+        Ok(())
+    }
+
+    async fn get(&mut self, slot: u64) -> Result<Option<String>, RecordError> {
+        let value = Session::get(self, &format!("/slot-{slot}")).await?;
+        Ok(value.as_str().filter(|text| !text.is_empty()).map(String::from))
     }
 }
 

@@ -118,7 +118,8 @@ impl System for ZooKeeper {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Some(DrillProfile::new::<KeyRecords<Session, '/'>>().with_peer_backups("--from", "--into"))
+        let profile = DrillProfile::new::<KeyRecords<Session, '/'>>().with_slots::<Session>();
+        Some(profile.with_peer_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -44,6 +44,9 @@ const RECENT_KEYS: u64 = 16;
 
 const POLL: Duration = Duration::from_millis(10);
 
+/// The only reason for which one of these jobs may fail: `drill` takes all workers' descriptors.
+const NO_DESCRIPTORS: &str = "Too many open files";
+
 /// The number of keys so far.
 static KEYS: AtomicU64 = AtomicU64::new(0);
 
@@ -109,6 +112,9 @@ impl Client for JobClient {
             }
             JobState::Ended(Verdict::Succeeded) if read_output(&output)? == value => {
                 Ok(Value::Null)
+            }
+            JobState::Ended(Verdict::Failed(why)) if why.contains(NO_DESCRIPTORS) => {
+                Err(CallError::Refused(why.to_string()))
             }
             state => Err(CallError::Invalid(format!("the job {key} lacks its output: {state:?}"))),
         }

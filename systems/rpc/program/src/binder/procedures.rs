@@ -16,6 +16,7 @@ use rpc_runtime::binder::wire::{
     port_mapper, rpcbind,
 };
 use rpc_runtime::{Caller, Refusal, Transport};
+use spans::responses;
 use xdr::{Decoder, Encoded, Text};
 
 use super::changes::{self, Locks};
@@ -47,8 +48,19 @@ pub enum Arrival {
 type Outcome<T = Encoded> = Result<T, Refusal>;
 
 impl Node {
-    /// Executes a call.
+    /// Executes a call, and counts its outcome.
     pub async fn call(&self, caller: &Caller, arrival: Arrival, arguments: Bytes) -> Outcome {
+        let result = self.execute(caller, arrival, arguments).await;
+        let outcome = match result {
+            Ok(_) => responses::Outcome::Ok,
+            Err(Refusal::SystemError) => responses::Outcome::Failed,
+            Err(_) => responses::Outcome::Rejected,
+        };
+        responses::count("call", outcome);
+        result
+    }
+
+    async fn execute(&self, caller: &Caller, arrival: Arrival, arguments: Bytes) -> Outcome {
         let input = &mut Decoder::new(arguments);
         match (caller.version, caller.procedure) {
             (_, 0) => Ok(Encoded::default()),
