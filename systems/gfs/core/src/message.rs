@@ -2,6 +2,7 @@
 //!
 //! Control and data travel apart (§3.2): a [`Message`] is small, and a [`Bulk`] has the bytes.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
@@ -72,6 +73,8 @@ pub enum ToMaster {
     LeaseInReserve(Attempt, LeaseRequest),
     /// A worker asks whether the repairs that were due at its start are done.
     AwaitRepairs(Attempt),
+    /// A chunkserver's disk is much slower than most others.
+    SlowDisk,
 }
 
 /// A message to a chunkserver.
@@ -195,6 +198,32 @@ pub enum Purpose {
     Read(Result<Version, Refusal>),
     /// They answer a fetch for a copy of this chunk.
     Copy(ChunkId, Result<(), Refusal>),
+    /// They pass through the leader, and have this purpose at their destination.
+    Relayed(Leg, Box<Purpose>),
+}
+
+/// A part of the way between two nodes whose link may be cut.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Leg {
+    /// The link itself.
+    Direct,
+    /// The way to the leader, which passes the message on to this node.
+    To(NodeId),
+    /// The way from the leader, which has the message from this node.
+    From(NodeId),
+}
+
+/// What travels on a [`Leg`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Cargo {
+    /// Asks for an echo on the same way.
+    Probe,
+    /// The answer.
+    Echo,
+    /// A message about chunks.
+    Chunks(Message),
 }
 
 /// The status that a chunkserver sends in each tick.
@@ -416,6 +445,7 @@ impl Display for ToMaster {
             ToMaster::Heartbeat(_) => f.write_str("Heartbeat"),
             ToMaster::CanUpgrade => f.write_str("CanUpgrade"),
             ToMaster::CanUpgradeTo4 => f.write_str("CanUpgradeTo4"),
+            ToMaster::SlowDisk => f.write_str("SlowDisk"),
             ToMaster::HasReserve => f.write_str("HasReserve"),
             ToMaster::Inventory { replicas, .. } => {
                 f.write_str("Inventory")?;
@@ -487,6 +517,7 @@ impl Display for Bulk {
         let (attempt, length) = (self.attempt, self.data.len());
         match self.purpose {
             Purpose::Push(_) => write!(f, "Push {attempt} {length} bytes"),
+            Purpose::Relayed(..) => write!(f, "Relayed {attempt} {length} bytes"),
             Purpose::Read(Err(why)) | Purpose::Copy(_, Err(why)) => {
                 write!(f, "No piece {attempt} {why}")
             }

@@ -10,6 +10,9 @@ pub const PIECE: usize = 1 << 20;
 /// The size of the largest record: a quarter of the usual chunk, which bounds its padding.
 pub const MAX_RECORD: usize = 16 << 20;
 
+/// The number of replicas that a mutation needs, if its file has as many. One disk may then fail.
+pub const LEAST_REPLICAS: usize = 2;
+
 /// A number of ticks. All timers of a node count them.
 pub type Ticks = u64;
 

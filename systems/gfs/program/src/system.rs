@@ -9,6 +9,7 @@ use commands::system::{
     DrillProfile, Logins, OverRaft, Replication, Surroundings, System, answer_with_workers,
     watch_workers,
 };
+use gfs::node::Call;
 use gfs::{Metadata, Node};
 use model::Random;
 use node::admin::{Content, Page};
@@ -106,7 +107,8 @@ impl System for Gfs {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Some(DrillProfile::new::<chaos::FileRecords>().with_backups("--endpoints", "--endpoints"))
+        let profile = DrillProfile::new::<chaos::FileRecords>().with_slots::<chaos::FileRecords>();
+        Some(profile.with_backups("--endpoints", "--endpoints"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
@@ -151,6 +153,7 @@ impl Replication for Tuning {
 
     fn state(&self, node: Handle<Process>, _: &Member, config: &Config) -> FileSystem {
         let reserve = self.settings(None).reserve;
+        tokio::spawn(node.clone().report_slow_disk(Call::SlowDisk));
         let files = FileSystem::start(node, config, &self.disks, reserve);
         tokio::spawn(node::housekeeping(files.clone().upgrade()));
         tokio::spawn(node::housekeeping(files.clone().watch_room(reserve)));

@@ -14,7 +14,7 @@ use crate::disk::{Done, Fault, Job, Minimum, Name};
 use crate::effects::Context;
 use crate::message::{Attempt, Position, Receipt, Refusal, ToAgent, ToChunkserver, ToMaster};
 use crate::mutant::Mutant;
-use crate::settings::Ticks;
+use crate::settings::{LEAST_REPLICAS, Ticks};
 
 /// The number of whole pieces that share a sync. A stream has several times as many in flight, so
 /// that its next pieces travel while the disk works.
@@ -302,6 +302,14 @@ impl Chunkserver {
         }
         for (_, _, attempt) in session.waiting {
             cx.answer(attempt, ToAgent::Refused(why));
+        }
+    }
+
+    /// Ends the leases that could do without this replica. Their clients would keep them forever.
+    pub(super) fn end_wide_leases(&mut self, cx: &mut Context<'_>) {
+        let wide = self.sessions.iter().filter(|(_, it)| it.servers.len() > LEAST_REPLICAS);
+        for chunk in Vec::from_iter(wide.map(|(chunk, _)| *chunk)) {
+            self.end_lease(chunk, Refusal::Stale, cx);
         }
     }
 

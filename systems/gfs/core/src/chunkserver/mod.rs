@@ -68,6 +68,8 @@ pub(crate) struct Chunkserver {
     /// The bytes of the reserve that chunks may still take.
     reserve: u64,
     is_measuring: bool,
+    /// Whether its disk is much slower than most others. Mutations then avoid it if they can.
+    pub is_disk_slow: bool,
     scrub: Scrub,
     /// The number of replicas that it has found damaged since its start.
     pub damages: u64,
@@ -139,6 +141,9 @@ impl Chunkserver {
             self.pushed.retain(|_, it| cx.now <= it.arrival.tick + cx.settings.step);
             self.pushed_bytes = self.pushed.values().map(|it| it.data.len()).sum();
             self.sessions.retain(|_, session| cx.now <= session.used + cx.settings.lease);
+        }
+        if self.is_disk_slow && cx.now.is_multiple_of(cx.settings.step) {
+            self.end_wide_leases(cx);
         }
         self.watch_copies(cx);
         self.begin_verifications(cx);
@@ -294,6 +299,9 @@ impl Chunkserver {
             let heartbeat = Heartbeat { boot: cx.boot, rack, space: self.space, replicas };
             if self.space.free == 0 && self.reserve > 0 {
                 cx.tell_master(ToMaster::HasReserve);
+            }
+            if self.is_disk_slow {
+                cx.tell_master(ToMaster::SlowDisk);
             }
             cx.tell_master(ToMaster::Heartbeat(heartbeat));
             if cx.metadata.table.last_old_version().is_none() {

@@ -9,7 +9,9 @@ use super::{Engine, rest};
 use crate::chunk::{ChunkId, Version};
 use crate::chunkserver::Stage;
 use crate::message::Message::{Agent, Chunkserver, Master};
-use crate::message::{self, CopyProgress, Origin, Refusal, ToAgent, ToChunkserver, ToMaster};
+use crate::message::{
+    self, Cargo, CopyProgress, Origin, Refusal, ToAgent, ToChunkserver, ToMaster,
+};
 use crate::mutant::Mutant;
 use crate::node::{self, Member};
 use crate::witness::Path;
@@ -68,6 +70,7 @@ impl Protocol for Server {
         arrival!("a replica refuses a version", Master(ToMaster::Advanced(.., Err(_)))),
         arrival!("a deposed primary refuses", Agent(_, ToAgent::Refused(Refusal::Stale))),
         arrival!("a secondary ends a lease", Chunkserver(ToChunkserver::Applied(.., Err(_)))),
+        arrival!("a disk is slow", Master(ToMaster::SlowDisk)),
         Mark {
             name: "a job is half done",
             seen: |event, server| {
@@ -115,6 +118,7 @@ impl Protocol for Server {
             Message::Node(node::Message::Workers(it)) => {
                 !matches!(**it, WorkerMessage::Call { operation: Operation::Update(_), .. })
             }
+            Message::Node(node::Message::Routed(_, cargo)) => !matches!(**cargo, Cargo::Chunks(_)),
             Message::Bulk(_) | Message::Removed => false,
             Message::Connected | Message::Synced => true,
         }

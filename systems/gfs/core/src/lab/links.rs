@@ -30,6 +30,9 @@ pub const FETCH: u32 = 16;
 /// The kind of the reports of damage.
 const DAMAGE: u32 = 8;
 
+/// The kind of the rarer messages to chunkservers.
+const OTHER: u32 = 18;
+
 /// The number of old pushes that are kept.
 const KEPT_PUSHES: usize = 8;
 
@@ -164,6 +167,7 @@ pub fn kind(message: &Message) -> Option<u32> {
         Message::Bulk(Bulk { purpose: Purpose::Push(_), .. }) => return Some(1),
         Message::Bulk(_) => return Some(2),
         Message::Connected | Message::Synced | Message::Removed => return None,
+        Message::Node(node::Message::Routed(..)) => return Some(OTHER),
         Message::Node(node::Message::Chunks(message)) => message,
     };
     Some(match message {
@@ -183,7 +187,7 @@ pub fn kind(message: &Message) -> Option<u32> {
         Chunkserver(ToChunkserver::Applied(..)) => 15,
         Chunkserver(ToChunkserver::Fetch(..)) => FETCH,
         Chunkserver(ToChunkserver::Verify(..) | ToChunkserver::Trust { .. }) => 17,
-        Chunkserver(_) => 18,
+        Chunkserver(_) => OTHER,
         Agent(_, ToAgent::Granted(_)) => 19,
         Agent(_, ToAgent::Synced(_) | ToAgent::Mutated(_)) => 20,
         Agent(..) => 21,
@@ -192,7 +196,7 @@ pub fn kind(message: &Message) -> Option<u32> {
 
 fn is_answer(message: &Message) -> bool {
     match message {
-        Message::Bulk(bulk) => !matches!(bulk.purpose, Purpose::Push(_)),
+        Message::Bulk(bulk) => !matches!(bulk.purpose, Purpose::Push(_) | Purpose::Relayed(..)),
         _ => matches!(message, Message::Node(node::Message::Chunks(Agent(..)))),
     }
 }

@@ -278,7 +278,7 @@ impl Server {
     }
 
     /// Passes the node a call, and ignores its reply.
-    fn report(&mut self, call: Call, out: &mut Out<Self>) {
+    pub(super) fn report(&mut self, call: Call, out: &mut Out<Self>) {
         self.with_node(out, |node, out| node.request(Input::Call { id: 0, call }, out));
     }
 

@@ -8,6 +8,7 @@ use super::hardware::{Hardware, Sequel};
 use super::interface::Action;
 use super::rehearsal;
 use super::server::{Server, Timer};
+use crate::node::Call;
 
 impl Server {
     /// Carries out an action that needs no node. Returns `false` for any other.
@@ -27,6 +28,10 @@ impl Server {
             }
             (None, _) => return false,
         }
+        // The program judges the disk by the syncs of its log, so it misses some stalls.
+        if matches!(action, Action::Stall { .. }) && id.is_multiple_of(2) {
+            self.report(Call::SlowDisk(true), out);
+        }
         true
     }
 
@@ -36,7 +41,10 @@ impl Server {
         }
         match timer {
             Timer::Rollback | Timer::Syncs => self.save_files(out),
-            Timer::Stall => self.wake_disk(out),
+            Timer::Stall => {
+                self.report(Call::SlowDisk(false), out);
+                self.wake_disk(out);
+            }
             _ => {}
         }
     }

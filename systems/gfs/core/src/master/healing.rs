@@ -16,7 +16,7 @@ use crate::disk::Name;
 use crate::effects::Context;
 use crate::message::{CopyProgress, Holders, Origin, ToChunkserver};
 use crate::metadata::Chunk;
-use crate::settings::Ticks;
+use crate::settings::{LEAST_REPLICAS, Ticks};
 
 /// The number of copies that one chunkserver receives at a time.
 const COPIES_PER_SERVER: usize = 2;
@@ -52,6 +52,9 @@ pub(super) struct Healing {
     whole_from: Option<Ticks>,
     /// The same for the last pass that has met none.
     last_whole_from: Option<Ticks>,
+    /// The master's last version at the beginning of this repair delay, and of the one before it.
+    recent_version: Version,
+    settled_version: Version,
 }
 
 /// A copy that runs.
@@ -66,6 +69,11 @@ pub(super) struct Repair {
 }
 
 impl Healing {
+    /// Returns the state of a master whose versions follow this one.
+    pub fn after(version: Version) -> Healing {
+        Healing { recent_version: version, settled_version: version, ..Healing::default() }
+    }
+
     /// Allows the next copy of a chunk at once.
     pub fn resume(&mut self, chunk: ChunkId) {
         self.postponed.remove(&chunk);
@@ -80,6 +88,10 @@ impl Healing {
 impl Master {
     pub(super) fn heal(&mut self, cx: &mut Context<'_>) {
         self.healing.postponed.retain(|_, until| cx.now < *until);
+        if cx.now.is_multiple_of(cx.settings.repair_delay.max(1)) {
+            self.healing.settled_version = self.healing.recent_version;
+            self.healing.recent_version = self.last;
+        }
         let is_known = self.knows_all_servers(cx);
         if !is_known || (self.healing.cursor == 0 && !cx.now.is_multiple_of(cx.settings.retry)) {
             return self.start_copies(cx);
@@ -246,13 +258,23 @@ impl Master {
             if self.is_busy(id) || staying.len() >= wanted {
                 continue;
             }
-            if let Some(target) = self.best_apart(&staying, wanted, idle.into_iter(), cx) {
-                self.copy(id, &holders, target, None, cx);
-            } else if self.best_apart(&staying, wanted, self.candidates(cx), cx).is_some() {
-                later.push((rank, id));
+            let spares_slow = chunk.is_some_and(|chunk| self.spares_slow_disks(chunk, &holders));
+            let fits = |node: &NodeId| !spares_slow || self.servers[node].slow_until <= cx.now;
+            let all = self.candidates(cx).filter(fits);
+            let has_candidate = self.best_apart(&staying, wanted, all, cx).is_some();
+            match self.best_apart(&staying, wanted, idle.into_iter().filter(fits), cx) {
+                Some(target) => self.copy(id, &holders, target, None, cx),
+                None if has_candidate => later.push((rank, id)),
+                None => {}
             }
         }
         self.healing.queue.extend(later);
+    }
+
+    /// Returns whether a chunk is not copied to a slow disk yet. The copy stops its writers, and
+    /// their next lease makes it stale. So it waits for one or two repair delays after each lease.
+    fn spares_slow_disks(&self, chunk: Chunk, holders: &Holders) -> bool {
+        chunk.version > self.healing.settled_version && holders.sound.len() >= LEAST_REPLICAS
     }
 
     /// Drops the surplus of a chunk with enough replicas, or moves one to a better place.

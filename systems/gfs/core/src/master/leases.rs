@@ -13,9 +13,7 @@ use crate::effects::Context;
 use crate::message::{Attempt, Holders, LeaseRequest, Origin, Refusal, ToAgent};
 use crate::metadata::Chunk;
 use crate::mutant::Mutant;
-
-/// The number of replicas that a mutation needs, if its file has as many. One disk may then fail.
-const LEAST_REPLICAS: usize = 2;
+use crate::settings::LEAST_REPLICAS;
 
 /// The number of requests that wait for one chunk. Further ones are dropped, and asked again.
 const MAX_WAITING: usize = 4096;

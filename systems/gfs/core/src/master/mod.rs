@@ -52,7 +52,8 @@ pub(crate) struct Master {
 impl Master {
     /// Creates the master of an epoch. The state of its node must have the command that began it.
     pub fn new(epoch: u32) -> Master {
-        Master { last: Version { epoch, count: 0 }, ..Master::default() }
+        let last = Version { epoch, count: 0 };
+        Master { last, healing: Healing::after(last), ..Master::default() }
     }
 
     /// Returns whether it has used half of its versions, so that it should begin a new epoch.
@@ -76,6 +77,7 @@ impl Master {
         match message {
             ToMaster::Heartbeat(heartbeat) => self.note_heartbeat(from, heartbeat, cx),
             ToMaster::HasReserve => self.note_reserve(from, cx),
+            ToMaster::SlowDisk => self.note_slow_disk(from, cx),
             ToMaster::CanUpgrade => {}
             ToMaster::CanUpgradeTo4 => self.note_upgradable(from, cx),
             ToMaster::Inventory { boot, from: first, next, replicas } => {

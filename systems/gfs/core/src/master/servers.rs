@@ -38,8 +38,10 @@ pub(super) struct Server {
     has_restarted: bool,
     /// The tick at which it had reported all those pages.
     pub listed_at: Option<Ticks>,
-    /// The tick until which it is a last resort, because it has failed to take a version.
+    /// The tick until which it is a last resort: it is slow, or has failed to take a version.
     pub shunned: Ticks,
+    /// The tick before which its disk counts as slow.
+    pub slow_until: Ticks,
     /// The number of replicas that the master had placed when it last chose this one.
     pub chosen: u64,
     /// Whether it has offered the upgrade since the master last proposed that.
@@ -133,6 +135,12 @@ impl Master {
     pub(super) fn note_reserve(&mut self, from: NodeId, cx: &Context<'_>) {
         let Some(server) = self.servers.get_mut(&from) else { return };
         server.reserve_until = cx.now + cx.settings.suspicion;
+    }
+
+    pub(super) fn note_slow_disk(&mut self, from: NodeId, cx: &Context<'_>) {
+        let Some(server) = self.servers.get_mut(&from) else { return };
+        server.slow_until = cx.now + cx.settings.suspicion;
+        server.shunned = server.shunned.max(server.slow_until);
     }
 
     /// Upgrades the cluster once all members can. An older node could not read the log after that.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use served::Peers;
 
 use crate::disk::{Done, Fault, Job, JobId};
-use crate::message::{self, Bulk};
+use crate::message::{self, Bulk, Cargo, Leg};
 use crate::metadata::{Applied, Command, Metadata, Query};
 use crate::task::{Failure, Outcome, Task, Ticket};
 
@@ -28,6 +28,8 @@ pub enum Call {
     Finished(JobId, Result<Done, Fault>),
     /// Bytes have arrived from this node.
     Received(NodeId, Bulk),
+    /// The disk has become much slower than those of most peers, or no longer is.
+    SlowDisk(bool),
 }
 
 /// A reply to a call, or a notice.
@@ -56,6 +58,8 @@ pub enum Message<M> {
     Chunks(message::Message),
     /// A message between a worker and a seated member.
     Workers(Box<WorkerMessageOf<Metadata>>),
+    /// A probe of a link, or a message that goes around a cut one.
+    Routed(Leg, Box<Cargo>),
 }
 
 /// A timer of a node or of its replica.
@@ -102,6 +106,8 @@ impl Display for Call {
             Call::Start(_, task) => task.fmt(f),
             Call::Finished(job, _) => write!(f, "job {job} has ended"),
             Call::Received(from, bulk) => write!(f, "{bulk} from {from}"),
+            Call::SlowDisk(true) => f.write_str("the disk is slow"),
+            Call::SlowDisk(false) => f.write_str("the disk is fast"),
         }
     }
 }
@@ -126,6 +132,18 @@ impl<M: Display> Display for Message<M> {
             Message::Member(message) => message.fmt(f),
             Message::Chunks(message) => message.fmt(f),
             Message::Workers(message) => message.fmt(f),
+            Message::Routed(leg, cargo) => {
+                match &**cargo {
+                    Cargo::Probe => f.write_str("Probe")?,
+                    Cargo::Echo => f.write_str("Echo")?,
+                    Cargo::Chunks(message) => message.fmt(f)?,
+                }
+                match leg {
+                    Leg::Direct => Ok(()),
+                    Leg::To(node) => write!(f, " for {node}"),
+                    Leg::From(node) => write!(f, " from {node}"),
+                }
+            }
         }
     }
 }

@@ -7,6 +7,7 @@
 pub(crate) mod checks;
 mod interface;
 pub(crate) mod log;
+mod routes;
 mod serving;
 mod worker;
 
@@ -25,7 +26,7 @@ use crate::agent::Agent;
 use crate::chunkserver::Chunkserver;
 use crate::effects::{Asker, Context, Effect};
 use crate::master::Master;
-use crate::message::{self, Bulk, Purpose, ToAgent};
+use crate::message::{self, Bulk, Cargo, Leg, Purpose, ToAgent};
 use crate::metadata::{Applied, Command, Metadata};
 use crate::mutant::Mutant;
 use crate::readiness::Readiness;
@@ -58,6 +59,7 @@ pub struct Node<O: Order<Command = Ordered>> {
     /// The replies to snapshots that wait for the end of leases, by the number of their call.
     held: BTreeMap<u64, Applied>,
     outbox: Outbox<Outgoing>,
+    routes: routes::Routes,
     pub(crate) mutant: Option<Mutant>,
 }
 
@@ -78,6 +80,7 @@ pub(crate) struct Roles {
 enum Outgoing {
     Control(message::Message),
     Bytes(Bulk),
+    Routed(Leg, Cargo),
 }
 
 type Effects = VecDeque<Effect>;
@@ -103,6 +106,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
             last_call: 0,
             held,
             outbox,
+            routes: routes::Routes::new(),
             mutant,
         }
     }
@@ -165,8 +169,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
                 Effect::SendBulk(to, bulk) if to == me => {
                     self.step(effects, out, |roles, cx| roles.receive(me, bulk, cx));
                 }
-                Effect::Send(to, message) => self.send(to, Outgoing::Control(message), out),
-                Effect::SendBulk(to, bulk) => self.send(to, Outgoing::Bytes(bulk), out),
+                Effect::Send(to, message) => self.route(to, Outgoing::Control(message), out),
+                Effect::SendBulk(to, bulk) => self.route(to, Outgoing::Bytes(bulk), out),
                 Effect::Run(id, job) => out.indicate(Output::Notice(Reply::Run(id, job))),
                 Effect::Finish(ticket, result) => {
                     out.indicate(Output::Notice(Reply::Done(ticket, result)));
@@ -196,6 +200,16 @@ impl<O: Order<Command = Ordered>> Node<O> {
             // Messages about chunks report only what a job has synced, or what the log has.
             Outgoing::Control(message) => out.send(to, Message::Chunks(message)),
             Outgoing::Bytes(bulk) => out.indicate(Output::Notice(Reply::Send(to, bulk))),
+            Outgoing::Routed(leg, cargo) => out.send(to, Message::Routed(leg, Box::new(cargo))),
+        }
+    }
+
+    fn take_chunks(&mut self, from: NodeId, message: message::Message, out: &mut Out<Self>) {
+        match (message, &mut self.worker) {
+            (message::Message::Agent(_, ToAgent::Restarts(all)), Some(worker)) => {
+                worker.metadata.table.raise_restarts(&all);
+            }
+            (message, _) => self.with_roles(out, |roles, cx| roles.message(from, message, cx)),
         }
     }
 
@@ -221,7 +235,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
                 self.with_roles(out, |roles, cx| roles.chunkserver.finish(job, result, cx));
             }
             Call::Received(from, _) if self.is_stranger(from) => {}
-            Call::Received(from, bulk) => self.with_roles(out, |it, cx| it.receive(from, bulk, cx)),
+            Call::Received(from, bulk) => self.take_bulk(from, bulk, out),
+            Call::SlowDisk(is_slow) => self.roles.chunkserver.is_disk_slow = is_slow,
         }
         out.indicate(Output::Reply { id, reply: Reply::Accepted });
     }
@@ -237,6 +252,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
         self.tick_worker(&mut effects, out);
         if self.now.is_multiple_of(self.settings.retry) {
             self.outbox.expire();
+            self.probe_routes(out);
         }
         self.step(&mut effects, out, Roles::tick);
         self.carry_out(effects, out);
@@ -294,6 +310,8 @@ impl Roles {
             Purpose::Copy(chunk, result) => {
                 self.chunkserver.receive(attempt, chunk, result.map(|()| data), cx);
             }
+            // No node relays bytes twice.
+            Purpose::Relayed(..) => {}
         }
     }
 }
@@ -346,15 +364,12 @@ impl<O: Order<Command = Ordered>> Process for Node<O> {
         if self.is_stranger(from) {
             return;
         }
-        let message = match (message, &mut self.worker) {
-            (Message::Member(message), _) => RoleMessage::Member(message),
-            (Message::Workers(message), _) => RoleMessage::Workers(*message),
-            (Message::Chunks(message::Message::Agent(_, ToAgent::Restarts(all))), Some(worker)) => {
-                return worker.metadata.table.raise_restarts(&all);
-            }
-            (Message::Chunks(it), _) => {
-                return self.with_roles(out, |roles, cx| roles.message(from, it, cx));
-            }
+        self.hear(from);
+        let message = match message {
+            Message::Member(message) => RoleMessage::Member(message),
+            Message::Workers(message) => RoleMessage::Workers(*message),
+            Message::Chunks(message) => return self.take_chunks(from, message, out),
+            Message::Routed(leg, cargo) => return self.take_routed(from, leg, *cargo, out),
         };
         self.with_member(out, |member, out| member.message(from, message, out));
     }

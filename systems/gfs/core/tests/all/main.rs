@@ -4,6 +4,7 @@
 mod arrays;
 mod disks;
 mod hosts;
+mod impairments;
 mod late_messages;
 mod marks;
 mod metadata;

@@ -12,15 +12,16 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
+use bytes::Bytes;
 use gfs::MAX_RECORD;
-use gfs::message::Bulk;
+use gfs::message::{Bulk, Leg, Purpose};
 use gfs::node::Call;
 use model::NodeId;
 use node::peers::{Channel, Question};
 use node::{Config, Detours, Handle, Url};
 use served::{Peer, Peers};
 use spans::Context;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{Process, lock, report};
 
@@ -30,6 +31,9 @@ pub const GREETING: &[u8] = b"gfs bytes 1";
 /// The number of messages that wait for one link. Further ones are dropped, and their attempts are
 /// repeated. They share their bytes with the tasks and the buffer that limit them.
 const QUEUE: usize = 4096;
+
+/// The bytes that wait here on their way between other nodes. No task and no buffer limits those.
+const MAX_RELAYED_BYTES: usize = 128 << 20;
 
 /// The number of links from other nodes: one thread for each that has sent bytes in the last 10 s.
 const MAX_INBOUND: usize = 1024;
@@ -58,6 +62,19 @@ pub struct Links {
     config: Config,
     outbound: Mutex<HashMap<NodeId, Outbound>>,
     inbound: Arc<Semaphore>,
+    relayed: Arc<Semaphore>,
+}
+
+/// Bytes that hold their share of [`MAX_RELAYED_BYTES`] until they are dropped.
+struct Relayed {
+    data: Bytes,
+    _share: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for Relayed {
+    fn as_ref(&self) -> &[u8] {
+        &self.data
+    }
 }
 
 /// The way to one other node.
@@ -71,8 +88,13 @@ struct Link {
 
 impl Links {
     pub fn new(node: &Handle<Process>, config: &Config) -> Links {
-        let inbound = Semaphore::new(MAX_INBOUND).into();
-        Links { node: node.clone(), config: config.clone(), outbound: Mutex::default(), inbound }
+        Links {
+            node: node.clone(),
+            config: config.clone(),
+            outbound: Mutex::default(),
+            inbound: Semaphore::new(MAX_INBOUND).into(),
+            relayed: Semaphore::new(MAX_RELAYED_BYTES).into(),
+        }
     }
 
     /// Notes the nodes that the process lists, and ends the threads of those that moved or left.
@@ -85,7 +107,12 @@ impl Links {
         }
     }
 
-    pub fn send(&self, to: NodeId, bulk: Bulk) {
+    pub fn send(&self, to: NodeId, mut bulk: Bulk) {
+        if let Purpose::Relayed(Leg::From(_), _) = bulk.purpose {
+            let share = self.relayed.clone().try_acquire_many_owned(bulk.data.len() as u32);
+            let Ok(_share) = share else { return };
+            bulk.data = Bytes::from_owner(Relayed { data: bulk.data, _share });
+        }
         let mut outbound = lock(&self.outbound);
         let Some((urls, queue)) = outbound.get_mut(&to) else { return };
         let queue = queue.get_or_insert_with(|| {
@@ -199,12 +226,12 @@ fn read_frame(channel: &mut impl Read) -> io::Result<Option<Piece>> {
     let ((attempt, purpose), rest) =
         postcard::take_from_bytes(&bytes[..head]).map_err(io::Error::other)?;
     let context = Context::parse(rest).map(|it| Context { is_recorded: true, ..it });
-    Ok(Some((Bulk { attempt, purpose, data: bytes::Bytes::from(bytes).slice(head..) }, context)))
+    Ok(Some((Bulk { attempt, purpose, data: Bytes::from(bytes).slice(head..) }, context)))
 }
 
 #[cfg(test)]
 mod tests {
-    use gfs::message::{Attempt, Purpose};
+    use gfs::message::Attempt;
 
     use super::*;
 

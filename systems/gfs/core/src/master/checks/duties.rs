@@ -87,8 +87,10 @@ fn can_be_repaired(master: &Master, id: ChunkId, chunk: Chunk, cx: &Context<'_>)
     chunk.version > Version::NONE
         && hosts.len() < wanted(master, chunk, cx)
         && master.servers.values().any(|it| is_sound(it, id) && !is_silent(it, cx))
-        && staying
-            .any(|it| !is_sound(it, id) && !is_silent(it, cx) && it.has_room() && is_free(&it.host))
+        && staying.any(|it| {
+            let is_fit = !is_silent(it, cx) && it.has_room() && it.slow_until <= cx.now;
+            !is_sound(it, id) && is_fit && is_free(&it.host)
+        })
 }
 
 /// Returns whether the file has lost its chunk, or fewer than two nodes can take a mutation.

@@ -277,7 +277,9 @@ impl Computer {
                 Call::Start(ticket, task) => {
                     self.step(log, |roles, cx| roles.agent.start(ticket, task, cx));
                 }
-                Call::Finished(..) | Call::Received(..) => unreachable!("No gateway reports that."),
+                Call::Finished(..) | Call::Received(..) | Call::SlowDisk(_) => {
+                    unreachable!("No gateway reports that.")
+                }
             }
         }
     }
