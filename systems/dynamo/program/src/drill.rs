@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use commands::drill::{RecordError, Records};
+use commands::drill::{RecordError, Records, Slots};
 use commands::system::{Client, KeyRecords};
 
 use crate::client::Connection;
@@ -43,4 +43,32 @@ impl Records for Keys {
             other => Err(RecordError::Invalid(format!("{other} for a GET"))),
         }
     }
+}
+
+impl Slots for Connection {
+    async fn open(node: SocketAddr) -> io::Result<Connection> {
+        Connection::connect(node).await
+    }
+
+    async fn set(&mut self, slot: u64, value: Option<&str>) -> Result<(), RecordError> {
+        match value {
+            Some(value) => self.send(&[b"SET", &slot_key(slot), value.as_bytes()]),
+            None => self.send(&[b"DEL", &slot_key(slot)]),
+        }
+        self.reply().await?;
+        Ok(())
+    }
+
+    async fn get(&mut self, slot: u64) -> Result<Option<String>, RecordError> {
+        self.send(&[b"GET", &slot_key(slot)]);
+        match self.reply().await? {
+            Reply::Null => Ok(None),
+            Reply::Bulk(value) => Ok(Some(String::from_utf8_lossy(&value).into())),
+            other => Err(RecordError::Invalid(format!("{other} for a GET"))),
+        }
+    }
+}
+
+fn slot_key(slot: u64) -> Vec<u8> {
+    format!("slot-{slot}").into_bytes()
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use commands::failure::Failure;
 use commands::system::{DrillProfile, Logins, Replication, System};
 use dynamo::Node;
-use dynamo::node::Settings;
+use dynamo::node::{Call, Settings};
 use dynamo::request::Consistency;
 use dynamo::roster::{self, Description, Roster, Stage};
 use dynamo_types::eviction::Policy;
@@ -131,7 +131,8 @@ impl System for Dynamo {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Some(DrillProfile::new::<crate::drill::Keys>().with_backups("--from", "--into"))
+        let profile = DrillProfile::new::<crate::drill::Keys>().with_slots::<Self::Client>();
+        Some(profile.with_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
@@ -192,6 +193,7 @@ impl Replication for Leaderless {
     }
 
     fn state(&self, node: Handle<RingNode>, _: &Member, config: &Config) -> Port {
+        tokio::spawn(node.clone().report_slow_disk(Call::SlowDisk));
         Port::new(Cluster::Leaderless(node), self.options.clone(), config)
     }
 

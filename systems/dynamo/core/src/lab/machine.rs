@@ -505,7 +505,7 @@ impl Protocol for Machine {
         matches!(
             message,
             Heartbeat { .. } | Swim(_) | Survey { .. } | Offers { .. } | Members(_) | Copies(_)
-        )
+        ) || matches!(message, Message::Stance(_) | Message::Understood)
     }
 
     fn check_at_rest(machines: &[&Self]) -> Result<(), String> {

@@ -24,6 +24,8 @@ pub struct Operator {
     /// Whether files get lasting damage, and the nodes at which they have.
     has_decay: bool,
     decayed: NodeSet,
+    /// Whether nodes are told that their disks are slow, so that other primaries coordinate.
+    has_slow_disks: bool,
     /// Whether the ring may have shrunk to one member, whose writes are on one disk.
     may_have_had_one_member: bool,
 }
@@ -40,6 +42,7 @@ impl Operator {
             removed: NodeSet::EMPTY,
             has_decay: !is_shrinking && random.chance(1, 2),
             decayed: NodeSet::EMPTY,
+            has_slow_disks: random.chance(1, 4),
             may_have_had_one_member: false,
         }
     }
@@ -85,6 +88,9 @@ impl Operator {
             27..42 if self.has_decay && may_decay => {
                 self.decayed.insert(node);
                 return Some(Order::Decay(random.below(1 << 16) as usize));
+            }
+            42..54 if self.has_slow_disks => {
+                return Some(Order::Call(id, Call::SlowDisk(random.chance(1, 2))));
             }
             _ => return None,
         };

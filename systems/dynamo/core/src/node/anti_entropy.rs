@@ -34,6 +34,8 @@ const ANSWER_TICKS: u64 = 4;
 pub(super) struct Exchange {
     /// The number of the survey or the pull that has no answer, and its tick.
     question: Option<(u64, u64)>,
+    /// The ticks since then in which the link was free for the answer.
+    waited: u64,
     /// The places of the versions that have arrived from elsewhere since that pull, and that the
     /// other may have removed. This node must not claim to have seen such a removal.
     late: BTreeSet<(u64, Dot)>,
@@ -66,6 +68,8 @@ pub(super) struct Exchange {
     receipts: BTreeMap<Partition, u64>,
     /// The version vectors of its last offers.
     seen: BTreeMap<Partition, VersionVector>,
+    /// This node's vectors at the other's first offers, for the replicas that still lack them.
+    missed: BTreeMap<Partition, VersionVector>,
 }
 
 impl Exchange {
@@ -178,6 +182,11 @@ impl Node {
         self.exchanges.iter().all(|(node, exchange)| exchange.is_drained && self.can_reach(*node))
     }
 
+    /// Returns whether another primary still fetches what it has missed of a partition.
+    pub(super) fn is_being_fetched(&self, partition: Partition) -> bool {
+        self.exchanges.values().any(|exchange| exchange.missed.contains_key(&partition))
+    }
+
     /// Returns the writes that all primaries of a key are known to reflect.
     pub(super) fn stable_writes(&self, key: &Key) -> VersionVector {
         let partition = self.partition(key.place());
@@ -210,16 +219,25 @@ impl Node {
                 // By now, the writes that were in flight at the time of an offer have arrived.
                 (None, false) => self.fetch(node, out),
                 (None, true) if has_turn => self.ask_member(node, out),
-                (Some((_, asked)), _) => {
-                    let age = self.ticks - asked;
-                    let is_due =
-                        age >= ANSWER_TICKS && (age.is_power_of_two() || age.is_multiple_of(32));
-                    is_due.then(|| self.ask_member(node, out));
-                }
+                (Some(_), _) => self.await_answer(node, out),
                 _ => {}
             }
         }
         self.hand_over(out);
+    }
+
+    /// Counts a tick without the answer of a member, and repeats the question if that is due.
+    fn await_answer(&mut self, node: NodeId, out: &mut Out<Self>) {
+        let is_link_free = self.has_just_heard(node, out);
+        let Some(exchange) = self.exchanges.get_mut(&node) else { return };
+        if exchange.place.is_some() && !is_link_free {
+            return;
+        }
+        exchange.waited += 1;
+        let age = exchange.waited;
+        if age >= ANSWER_TICKS && (age.is_power_of_two() || age.is_multiple_of(32)) {
+            self.ask_member(node, out);
+        }
     }
 
     /// Answers a survey.
@@ -263,8 +281,13 @@ impl Node {
                     seen.join(&offer.beyond);
                 }
                 exchange.seen.insert(offer.partition, seen);
+                if !exchange.has_offered && self.ring.is_primary(from, offer.partition) {
+                    exchange.missed.insert(offer.partition, own.header().seen.clone());
+                }
             }
         }
+        let lacks = |at: &_, own: &mut _| exchange.seen.get(at).is_some_and(|it| !it.covers(own));
+        exchange.missed.retain(lacks);
         exchange.forget_pull();
         exchange.offers = offers;
         exchange.round = round;
@@ -414,6 +437,9 @@ impl Node {
         let Some(exchange) = self.exchanges.get_mut(&node) else { return };
         if exchange.question.is_none() && exchange.place.is_none() {
             exchange.surveyed_time = self.store.clock();
+        }
+        if exchange.question.is_none() {
+            exchange.waited = 0;
         }
         let (number, _) = *exchange.question.get_or_insert(fresh);
         if let Some((from, replica)) =

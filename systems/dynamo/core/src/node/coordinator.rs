@@ -218,7 +218,7 @@ impl Node {
 
     /// Iterates over the other nodes that can be reached, in the order of preference.
     fn others(&self, request: &Request) -> impl Iterator<Item = NodeId> {
-        let list = self.ring.preference(self.partition(request.place())).iter().copied();
+        let list = self.preference(self.partition(request.place()));
         list.filter(|node| *node != self.me && self.can_reach(*node))
     }
 

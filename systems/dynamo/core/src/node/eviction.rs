@@ -134,10 +134,7 @@ impl Node {
         if !self.settings.eviction.tracks_usage() || is_inspection(action) {
             return;
         }
-        let primaries = self.ring.primaries(self.partition(key.place()));
-        let Some(node) = primaries.iter().copied().find(|it| self.can_reach(*it)) else {
-            return;
-        };
+        let Some(node) = self.coordinating_primary(self.partition(key.place())) else { return };
         let slot = self.store.replica(key.place()).and_then(|replica| replica.slot(key));
         let now = micros(out) / 1_000;
         let second = |time: u64| time / REPORT_MILLIS;
@@ -167,7 +164,7 @@ impl Node {
         now: u64,
     ) -> Vec<Candidate<(Key, u64)>> {
         let has_candidates = |it: &Replica| it.counts().0 > 0 || !it.marked().is_empty();
-        let own = Vec::from_iter(self.cleaned_replicas().filter(|(_, it)| has_candidates(it)));
+        let own = Vec::from_iter(self.coordinated_replicas().filter(|(_, it)| has_candidates(it)));
         let keys: usize = self.store.replicas().values().map(|it| it.counts().0).sum();
         let mut sample = Sample::new(excess, (self.store.bytes() / keys.max(1)) as u64);
         let first = random.below(own.len().max(1) as u64) as usize;

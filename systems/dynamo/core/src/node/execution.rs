@@ -240,27 +240,41 @@ impl Node {
             return;
         }
         let now = micros(out) / 1_000;
-        let expired = self.cleaned_replicas().flat_map(|(_, replica)| replica.expired(now));
+        let expired = self.coordinated_replicas().flat_map(|(_, replica)| replica.expired(now));
         let mut keys = Vec::from_iter(expired.take(self.settings.batch).cloned());
         self.usage.expired += keys.len() as u64;
         if self.is_drained() {
-            let marked = self.cleaned_replicas().flat_map(|(_, replica)| replica.marked());
+            // A primary that lacks a key would get all of it at once, and those bytes have no pace.
+            let all = self.store.replicas().iter();
+            let settled = all.filter(|(at, _)| self.cleans(**at) && !self.is_being_fetched(**at));
+            let marked = settled.flat_map(|(_, replica)| replica.marked());
             keys.extend(marked.take(self.settings.batch).cloned());
         }
         keys.into_iter().for_each(|key| self.write_in_background(key, out));
     }
 
     /// Iterates over the replicas in which this node deletes keys by itself.
-    pub(super) fn cleaned_replicas(&self) -> impl Iterator<Item = (Partition, &Replica)> {
+    pub(super) fn coordinated_replicas(&self) -> impl Iterator<Item = (Partition, &Replica)> {
         let all = self.store.replicas().iter().map(|(partition, replica)| (*partition, replica));
-        all.filter(|(partition, _)| self.cleans(*partition))
+        all.filter(|(partition, _)| self.is_coordinator_of(*partition))
+    }
+
+    /// Returns whether this node coordinates a partition, and reaches a majority of its primaries.
+    pub(super) fn is_coordinator_of(&self, partition: Partition) -> bool {
+        self.coordinating_primary(partition) == Some(self.me)
+            && self.reaches_background_quorum(partition)
     }
 
     /// Returns whether this node is the first primary of a partition that it reaches, and reaches a
-    /// majority of them.
+    /// majority of them. Only its writes end outage markers, even if it has stepped back.
     pub(super) fn cleans(&self, partition: Partition) -> bool {
-        let mut primaries = self.ring.primaries(partition).iter().filter(|it| self.can_reach(**it));
-        primaries.next() == Some(&self.me) && primaries.count() + 1 >= self.background_reads()
+        let first = self.ring.primaries(partition).iter().find(|it| self.can_reach(**it));
+        first == Some(&self.me) && self.reaches_background_quorum(partition)
+    }
+
+    fn reaches_background_quorum(&self, partition: Partition) -> bool {
+        let primaries = self.ring.primaries(partition).iter().filter(|it| self.can_reach(**it));
+        primaries.count() >= self.background_reads()
     }
 
     /// Begins a write without a client, which deletes what a key no longer needs.

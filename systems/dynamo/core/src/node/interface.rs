@@ -38,6 +38,8 @@ pub enum Call {
     Census,
     /// Reports how often clients have used each hazard since the last report.
     Hazards(Vec<(Hazard, u64)>),
+    /// Reports that the disk has become much slower than those of most peers, or no longer is.
+    SlowDisk(bool),
 }
 
 /// The reply to a call.
@@ -120,6 +122,8 @@ impl Display for Call {
             Call::InspectChannels(_) => f.write_str("inspect channels"),
             Call::Census => f.write_str("census"),
             Call::Hazards(_) => f.write_str("hazards"),
+            Call::SlowDisk(true) => f.write_str("the disk is slow"),
+            Call::SlowDisk(false) => f.write_str("the disk is fast"),
         }
     }
 }

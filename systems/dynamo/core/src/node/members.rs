@@ -23,6 +23,7 @@ use served::{Exit, Output, Peers};
 
 use super::clock::ClockReading;
 use super::message::{Message, Timer};
+use super::slowness::Announcement;
 use super::{Node, Settings, micros};
 use crate::key::Partition;
 use crate::ring::Ring;
@@ -49,6 +50,8 @@ pub(super) struct Peer {
     pub boot: Option<u64>,
     /// The number of the start that has announced its stop.
     pub stopping_boot: Option<u64>,
+    /// What it has last announced because of a slow disk.
+    pub announcement: Option<Announcement>,
     pub is_reachable: bool,
     /// The view of its last heartbeat.
     pub view: Option<u64>,
@@ -64,6 +67,10 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    pub fn is_stopping(&self) -> bool {
+        self.stopping_boot.is_some() && self.stopping_boot == self.boot
+    }
+
     /// Returns whether it is known to understand all messages. Release 4 ignores `Stopping`.
     pub fn is_current(&self) -> bool {
         self.release == Some(Release::Current)
@@ -159,6 +166,13 @@ impl Node {
     /// Returns whether requests may go to a node.
     pub(super) fn can_reach(&self, node: NodeId) -> bool {
         node == self.me || self.peers.get(&node).is_some_and(|peer| peer.is_reachable)
+    }
+
+    /// Returns whether a heartbeat of a member has arrived within the last tick. A large answer
+    /// holds the heartbeats behind it up, so only such ticks count towards its repetition.
+    pub(super) fn has_just_heard(&self, node: NodeId, out: &Out<Self>) -> bool {
+        let clock = self.peers.get(&node).and_then(|peer| peer.clock);
+        clock.is_some_and(|it| it.age(out.now()) <= self.settings.tick)
     }
 
     /// Returns whether a member is known to understand all messages.

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::FileMessage;
 use super::interface::Reply;
+use super::slowness::Stance;
 use super::transfers::Transfer;
 use crate::channels;
 use crate::key::{Key, Partition};
@@ -93,6 +94,10 @@ pub enum Message {
     Stopping { boot: u64 },
     /// The answer: the sender has no write at that start, and sends it no further requests.
     Released { boot: u64 },
+    /// The stance of a sender whose disk is or was slow. `Released` answers that it yields.
+    Stance(Stance),
+    /// The answer to the stance that it coordinates.
+    Understood,
 }
 
 /// One attempt to have a request executed.
@@ -205,6 +210,8 @@ impl Display for Message {
             Message::Files(message) => write!(f, "{message}"),
             Message::Stopping { .. } => f.write_str("Stopping"),
             Message::Released { .. } => f.write_str("Released"),
+            Message::Stance(stance) => write!(f, "{stance:?}"),
+            Message::Understood => f.write_str("Understood"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),
             Message::Offers { offers, .. } => write!(f, "Offers of {}", offers.len()),

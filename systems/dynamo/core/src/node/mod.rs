@@ -11,8 +11,8 @@
 //! | primary | `anti_entropy.rs`, `pages.rs` | fetches what other nodes have of its partitions |
 //! | holder of a large key | `transfers/` | sends and merges it in parts |
 //! | owner of files | `files/` | keeps in files the keys that exceed its memory |
-//! | member | `members.rs`, `removal.rs`, `stopping.rs` | gossips the roster, detects failures,
-//! and stops in order |
+//! | member | `members.rs`, `removal.rs`, `slowness.rs`, `stopping.rs` | gossips the roster,
+//! detects failures, steps back if its disk is slow, and stops in order |
 //!
 //! While all nodes agree on who can be reached, a key has one coordinator, so it behaves as in
 //! Redis. Otherwise it has several, and their writes merge.
@@ -59,6 +59,7 @@ mod replicas;
 mod rivals;
 mod scripts;
 mod serving;
+mod slowness;
 mod stopping;
 mod transfers;
 mod unfinished;
@@ -89,6 +90,7 @@ pub(crate) use members::Release;
 pub use message::{Forward, Message, Offer, Page, Timer};
 pub use protocols_detector::Status;
 pub use scripts::{Ending, Engine, Host};
+pub use slowness::Stance;
 pub use transfers::{Outline, Transfer};
 
 /// The settings of a node.
@@ -214,6 +216,7 @@ pub struct Node {
     attempts: BTreeMap<u64, origin::Attempt>,
     gathering: gathering::Gathering,
     stops: stopping::Stops,
+    pace: slowness::Pace,
     fences: fences::PendingFences,
     grace: grace::GracePeriods,
     unfinished: unfinished::UnfinishedWrites,
@@ -261,6 +264,7 @@ impl Node {
             fences: fences::PendingFences::new(settings.batch),
             gathering: gathering::Gathering::default(),
             stops: stopping::Stops::default(),
+            pace: slowness::Pace::Usual,
             grace: grace::GracePeriods::default(),
             unfinished: unfinished::UnfinishedWrites::default(),
             settings,

@@ -16,6 +16,7 @@ use super::message::{Message, Timer};
 use super::pages::Pull;
 use super::{Node, random};
 use crate::channels::Relay;
+use crate::key::Partition;
 use crate::store::Record;
 
 impl Process for Node {
@@ -95,6 +96,7 @@ impl Process for Node {
                 self.tick_clock(out);
                 self.tick_faults(out);
                 self.tick_rivals();
+                self.tick_pace(out);
                 self.tick_replicas();
                 self.tick_transfers(out);
                 self.tick_unsendable();
@@ -161,9 +163,7 @@ impl Node {
             Message::Probed { operation, view, offer } => {
                 self.take_probe(operation, from, view, offer.as_deref(), out);
             }
-            Message::Copies(partitions) => {
-                self.peers.entry(from).and_modify(|peer| peer.copies = partitions);
-            }
+            Message::Copies(partitions) => self.note_copies(from, partitions),
             Message::AfterRival(answer) if !self.answers_slow_reset(&answer, out) => {
                 self.message(from, *answer, out);
             }
@@ -192,7 +192,13 @@ impl Node {
             Message::Unlinked(files) => self.remove_files(from, files),
             Message::Stopping { boot } => self.note_stop(from, boot),
             Message::Released { boot } => self.note_release(from, boot),
+            Message::Stance(stance) => self.note_stance(from, stance, out),
+            Message::Understood => self.pace.note_understanding(from),
         }
+    }
+
+    fn note_copies(&mut self, from: NodeId, partitions: Vec<Partition>) {
+        self.peers.entry(from).and_modify(|peer| peer.copies = partitions);
     }
 
     fn note_clock(&mut self, from: NodeId, reading: ClockReading) {
@@ -214,6 +220,10 @@ impl Node {
             }
             Call::Hazards(uses) => {
                 self.count_hazards(uses, out);
+                return out.indicate(Output::Reply { id, reply: Reply::Noted });
+            }
+            Call::SlowDisk(is_slow) => {
+                self.set_slow_disk(is_slow, out);
                 return out.indicate(Output::Reply { id, reply: Reply::Noted });
             }
             Call::Inspect => {

@@ -16,8 +16,10 @@ use served::{Exit, Output};
 
 use super::Node;
 use super::interface::Reply;
+use super::members::Peer;
 use super::message::Message;
 use super::queue::SLOW_TICKS;
+use super::slowness::Stance;
 use crate::request::{Failure, Request};
 
 /// The ticks after which a node exits without a release. An earlier version sends none. The
@@ -50,6 +52,15 @@ struct Stop {
 }
 
 impl Stops {
+    /// Notes whether a peer waits for this node's release.
+    pub fn set_asker(&mut self, node: NodeId, waits: bool) {
+        if waits {
+            self.askers.insert(node);
+        } else {
+            self.askers.remove(&node);
+        }
+    }
+
     /// Drops the parked calls below a number.
     pub fn forget(&mut self, before: u64) {
         self.parked.retain(|parked| parked.call >= before);
@@ -80,14 +91,16 @@ impl Node {
     }
 
     pub(super) fn note_release(&mut self, from: NodeId, boot: u64) {
-        if boot == self.boot
-            && let Some(stop) = &mut self.stops.own
-        {
+        if boot != self.boot {
+            return;
+        }
+        self.pace.note_release(from);
+        if let Some(stop) = &mut self.stops.own {
             stop.released_by.insert(from);
         }
     }
 
-    /// Sends the releases that are due, and exits once this node has its own.
+    /// Sends the releases that are due, and exits or steps back once this node has its own.
     pub(super) fn advance_stops(&mut self, out: &mut Out<Self>) {
         for node in mem::take(&mut self.stops.askers) {
             if self.awaits_write(|coordinator| coordinator == node) {
@@ -97,6 +110,7 @@ impl Node {
                 out.send(node, Message::Released { boot: self.boot_of(node) });
             }
         }
+        self.advance_pace(out);
         let Some(stop) = &self.stops.own else { return };
         let is_done = self.unreleasing().next().is_none() && !self.awaits_write(|_| true);
         if is_done || self.ticks >= stop.deadline {
@@ -105,9 +119,9 @@ impl Node {
         }
     }
 
-    /// Begins the request of a client, or parks it if its coordinator stops.
+    /// Begins the request of a client, or parks it if its coordinator stops or yields.
     pub(super) fn submit(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
-        if self.has_stopping_coordinator(&request) {
+        if self.has_leaving_coordinator(&request) {
             self.stops.parked.push(Parked { call, request, since: self.ticks });
         } else {
             self.begin_call(call, request, out);
@@ -120,7 +134,7 @@ impl Node {
             if parked.request.action.writes() && self.ticks - parked.since >= SLOW_TICKS {
                 // It could overtake the writes of a client that has gone on at another node.
                 self.reply(parked.call, Reply::Outcome(Err(Failure::Unavailable)), out);
-            } else if self.has_stopping_coordinator(&parked.request) {
+            } else if self.has_leaving_coordinator(&parked.request) {
                 self.stops.parked.push(parked);
             } else {
                 self.begin_call(parked.call, parked.request, out);
@@ -128,11 +142,11 @@ impl Node {
         }
     }
 
-    fn has_stopping_coordinator(&self, request: &Request) -> bool {
-        let list = self.ring.preference(self.partition(request.place()));
-        let coordinator = list.iter().find(|node| self.can_reach(**node));
-        let peer = coordinator.and_then(|node| self.peers.get(node));
-        peer.is_some_and(|peer| peer.stopping_boot.is_some() && peer.stopping_boot == peer.boot)
+    fn has_leaving_coordinator(&self, request: &Request) -> bool {
+        let mut list = self.preference(self.partition(request.place()));
+        let Some(coordinator) = list.find(|node| self.can_reach(*node)) else { return false };
+        self.stance(coordinator) == Stance::Yields
+            || self.peers.get(&coordinator).is_some_and(Peer::is_stopping)
     }
 
     fn unreleasing(&self) -> impl Iterator<Item = NodeId> {

@@ -27,6 +27,7 @@ mod ring;
 mod rivals;
 mod scripts;
 mod sharing;
+mod slow_disks;
 mod stops;
 mod stored;
 

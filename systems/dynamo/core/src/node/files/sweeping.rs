@@ -154,7 +154,7 @@ impl Node {
             return;
         }
         let now = self.files.sweeps.now;
-        let expired = self.cleaned_replicas().flat_map(|(_, replica)| replica.expired(now));
+        let expired = self.coordinated_replicas().flat_map(|(_, replica)| replica.expired(now));
         if expired.take(self.settings.batch).count() == self.settings.batch {
             return;
         }
@@ -197,8 +197,12 @@ impl Node {
     fn agenda(&self, partition: Partition, replica: &Replica) -> Agenda {
         let cleans = self.is_ready && self.cleans(partition);
         Agenda {
-            now: if cleans { self.files.sweeps.now } else { 0 },
-            cleans_up: cleans && self.is_drained(),
+            now: if self.is_ready && self.is_coordinator_of(partition) {
+                self.files.sweeps.now
+            } else {
+                0
+            },
+            cleans_up: cleans && self.is_drained() && !self.is_being_fetched(partition),
             seen: replica.header().seen.clone(),
             takes_all: self.settings.keeps_all_in_memory(),
         }

@@ -222,13 +222,15 @@ impl Node {
 
     /// Repeats the questions that have no answer, and gives up the old ones.
     pub(super) fn tick_incoming(&mut self, out: &mut Out<Self>) {
-        for (key, incoming) in core::mem::take(&mut self.transfers.incoming) {
+        for (key, mut incoming) in core::mem::take(&mut self.transfers.incoming) {
             let age = self.ticks - incoming.asked_at;
             if age >= SILENT_TICKS || !self.can_reach(incoming.sender) {
                 self.abort_transfer(&key, &incoming, out);
                 continue;
             }
-            if is_retry(age) {
+            if !self.has_just_heard(incoming.sender, out) {
+                incoming.asked_at += 1;
+            } else if is_retry(age) {
                 out.send(incoming.sender, incoming.question(&key).into());
             }
             self.transfers.incoming.insert(key, incoming);
