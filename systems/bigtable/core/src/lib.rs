@@ -85,6 +85,7 @@ mod roles;
 mod router;
 mod server;
 mod settings;
+mod stop;
 mod watermark;
 mod work;
 

@@ -35,6 +35,10 @@ pub enum Message {
     Reached(Vec<NodeId>),
     Relay(Box<Relay>),
     Flushed(Flushed),
+    /// The holder of this session is about to stop.
+    Stopping(Session),
+    /// The answer: the sender has no question at that session, and sends it no further one.
+    Released(Session),
 }
 
 /// The answer to [`Order::Flush`].
@@ -221,6 +225,8 @@ impl Display for Message {
             Message::Answer(_, reply) => reply.fmt(f),
             Message::Located(_, _, tablets) => write!(f, "Located {} tablets", tablets.len()),
             Message::Heartbeat(_) => f.write_str("Heartbeat"),
+            Message::Stopping(_) => f.write_str("Stopping"),
+            Message::Released(_) => f.write_str("Released"),
             Message::Reached(nodes) => write!(f, "Reached {} servers", nodes.len()),
             Message::Relay(relay) => write!(f, "Relay from {} to {}", relay.from, relay.to),
             Message::Flushed(report) => write!(f, "Flushed {} tablets", report.tablets.len()),

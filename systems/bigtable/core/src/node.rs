@@ -17,6 +17,7 @@ use crate::locks::View;
 use crate::mutant::Mutant;
 use crate::roles::Roles;
 use crate::settings::{Description, Settings};
+use crate::stop::{RELEASE_TIMEOUT, Stop};
 use crate::work::Work;
 
 /// The time for which a node stays a peer after its lock is gone, since it may take a new one.
@@ -201,6 +202,13 @@ impl Node {
         }
     }
 
+    fn begin_stop(&mut self, out: &mut Out<Self>) {
+        let Some(session) = self.roles.server.as_ref().map(|server| server.session) else {
+            return self.exit(Exit::Stopped, out);
+        };
+        self.step(out, |roles, cx| roles.stop = Some(Stop::begin(session, cx)));
+    }
+
     fn exit(&mut self, reason: Exit, out: &mut Out<Self>) {
         self.step(out, Roles::close_logs);
         out.indicate(Output::Exit(reason));
@@ -238,7 +246,7 @@ impl Process for Node {
                 self.connected = nodes;
                 self.step(out, |roles, cx| roles.router.expire(cx));
             }
-            Input::Stop => self.exit(Exit::Stopped, out),
+            Input::Stop => self.begin_stop(out),
             Input::Connection(_) | Input::Transfer(_) => {}
         }
     }
@@ -272,8 +280,11 @@ impl Process for Node {
                 !cx.effects.messages.is_empty()
             });
             if !has_sent {
-                return;
+                break;
             }
+        }
+        if self.roles.stop.take_if(|stop| stop.is_over(self.now)).is_some() {
+            self.exit(Exit::Stopped, out);
         }
     }
 }
@@ -282,6 +293,8 @@ impl Served for Node {
     type Call = Call;
     type Reply = Reply;
     type Work = Work;
+
+    const STOP_TIME: Duration = RELEASE_TIMEOUT.saturating_mul(2);
 
     fn report(&self) -> Report {
         let role = |is_master| if is_master { "master" } else { "tablet server" };

@@ -16,6 +16,7 @@ use crate::message::{Message, Question};
 use crate::mutant::Mutant;
 use crate::router::Router;
 use crate::server::Server;
+use crate::stop::Stop;
 use crate::work::{Task, Work};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -32,6 +33,7 @@ pub struct Roles {
     /// The tick before which that does not begin again.
     next_startup: u64,
     pub master: Option<Master>,
+    pub stop: Option<Stop>,
 }
 
 impl Roles {
@@ -55,11 +57,13 @@ impl Roles {
         self.follow_locks(cx);
         self.server.iter_mut().for_each(|server| server.tick(cx));
         self.master.iter_mut().for_each(|master| master.tick(cx));
+        self.stop.iter_mut().for_each(|stop| stop.announce(cx));
     }
 
     pub fn flush(&mut self, cx: &mut Context<'_>) {
         self.server.iter_mut().for_each(|server| server.flush(cx));
         self.master.iter_mut().for_each(|master| master.flush(cx));
+        self.router.release(cx);
     }
 
     /// Records the lengths of the logs before the node stops.
@@ -129,6 +133,10 @@ impl Roles {
             (Message::Heartbeat(heartbeat), _, Some(master)) => master.heartbeat(heartbeat, cx),
             (Message::Change(proposal), _, Some(master)) => master.change(proposal, cx),
             (Message::Flushed(report), _, Some(master)) => master.flushed(report, cx),
+            (Message::Stopping(session), ..) => self.router.note_stop(session),
+            (Message::Released(session), ..) => {
+                self.stop.iter_mut().for_each(|stop| stop.note_release(from, session));
+            }
             _ => {}
         }
     }

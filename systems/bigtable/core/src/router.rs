@@ -38,6 +38,8 @@ pub struct Router {
     tables: BTreeMap<Name, TableId>,
     /// The end and the server of each known tablet.
     locations: BTreeMap<TabletId, (Option<Bytes>, Session)>,
+    /// The sessions that have announced their stop, each with whether it waits for its release.
+    stopping: BTreeMap<Session, bool>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -108,6 +110,22 @@ impl Router {
         waiting.sort_unstable();
         waiting.dedup();
         waiting.into_iter().for_each(|id| self.advance(id, may_locate, cx));
+    }
+
+    /// Sends a session no further question.
+    pub fn note_stop(&mut self, session: Session) {
+        self.stopping.insert(session, true);
+    }
+
+    /// Releases the stopping sessions whose answers have all arrived.
+    pub fn release(&mut self, cx: &mut Context<'_>) {
+        self.stopping.retain(|session, _| cx.view.servers.contains_key(session));
+        for (session, waits) in &mut self.stopping {
+            if *waits && self.attempts.values().all(|attempt| attempt.server != *session) {
+                *waits = false;
+                cx.tell(*session, Message::Released(*session));
+            }
+        }
     }
 
     /// Gives up the attempts that can have no answer any more, or have had none for too long.
@@ -261,7 +279,7 @@ impl Router {
                 }
                 None => missing = Some(place),
             }
-        } else if let Some(master) = reachable_master(cx) {
+        } else if let Some(master) = self.usable_master(cx) {
             if let Call::Request(Request::Administer { .. }) = task.call
                 && let Err(error) = cx.view.check_administration()
             {
@@ -338,7 +356,9 @@ impl Router {
     }
 
     fn locate(&mut self, table: &Name, place: Place, cx: &mut Context<'_>) {
-        if let Some(master) = reachable_master(cx).filter(|_| !self.locating.contains_key(table)) {
+        if !self.locating.contains_key(table)
+            && let Some(master) = self.usable_master(cx)
+        {
             let ticket = cx.number();
             self.locating
                 .insert(table.clone(), (ticket, cx.now + cx.settings.patience / 4, master));
@@ -354,7 +374,15 @@ impl Router {
     ) -> Option<(TableId, Session)> {
         let table = *self.tables.get(name)?;
         let (_, (end, server)) = place.candidates(&self.locations, table).next()?;
-        (place.is_before(end) && can_reach(*server, cx)).then_some((table, *server))
+        (place.is_before(end) && self.can_ask(*server, cx)).then_some((table, *server))
+    }
+
+    fn usable_master(&self, cx: &Context<'_>) -> Option<Session> {
+        cx.view.master.map(|(master, _)| master).filter(|master| self.can_ask(*master, cx))
+    }
+
+    fn can_ask(&self, session: Session, cx: &Context<'_>) -> bool {
+        can_reach(session, cx) && !self.stopping.contains_key(&session)
     }
 
     fn forget(&mut self, name: &Name, place: &Place) {
@@ -432,8 +460,4 @@ fn finish(id: u64, reply: Reply, cx: &mut Context<'_>) {
 fn can_reach(session: Session, cx: &Context<'_>) -> bool {
     let node = cx.view.servers.get(&session).map(|holder| &holder.node);
     node.is_some_and(|it| *it == cx.me || cx.connected.contains(it) || cx.relayed.contains(it))
-}
-
-fn reachable_master(cx: &Context<'_>) -> Option<Session> {
-    cx.view.master.map(|(master, _)| master).filter(|master| can_reach(*master, cx))
 }

@@ -165,6 +165,10 @@ impl Cluster {
 
     pub fn call_at(&mut self, node: NodeId, call: Call) -> Reply {
         let id = self.send(node, call);
+        self.reply(id)
+    }
+
+    pub fn reply(&mut self, id: u64) -> Reply {
         self.run_until(|cluster| cluster.replies.contains_key(&id));
         self.replies.remove(&id).unwrap()
     }

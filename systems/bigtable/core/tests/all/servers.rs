@@ -8,7 +8,7 @@ use bigtable_rows::{Code, Filter, Mutation, Read, Request, RowMutation, RowSet, 
 use model::{NodeId, Random};
 use served::Served;
 
-use crate::cluster::{Cluster, tiny};
+use crate::cluster::{Cluster, tiny, write};
 
 fn value_of(cluster: &mut Cluster, key: &str) -> Result<Vec<u8>, Code> {
     let rows =
@@ -229,4 +229,22 @@ fn a_move_waits_for_a_server_without_a_heartbeat() {
     assert!(is_accepted);
     cluster.pass(2);
     assert_eq!(cluster.overview().tablets.last().unwrap().server, Some(new));
+}
+
+#[test]
+fn a_write_in_flight_outlasts_the_orderly_stop_of_its_server() {
+    for server in NodeId::first(3) {
+        let mut cluster = Cluster::with_table(3, tiny());
+        move_table(&mut cluster, server);
+        let client = NodeId((server.0 + 1) % 3);
+        let put = |key| Call::Request(write(key, Mutation::set("f", "", 0, b"1".to_vec())));
+        let done = cluster.call_at(client, put("a"));
+        let in_flight = cluster.send(client, put("b"));
+        let began = cluster.now;
+        cluster.stop(server);
+        assert_eq!(cluster.now, began, "All nodes release it at once.");
+        assert_eq!(cluster.reply(in_flight), done);
+        assert_eq!(cluster.call_at(client, put("c")), done);
+        assert_eq!(value_of(&mut cluster, "b"), Ok(b"1".to_vec()));
+    }
 }
