@@ -28,7 +28,7 @@ pub struct Link {
     condition: watch::Sender<Condition>,
 }
 
-/// What a link does with bytes.
+/// The state of a link between two nodes.
 #[derive(Clone)]
 pub enum Condition {
     Sound,

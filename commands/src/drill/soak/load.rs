@@ -27,7 +27,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// The mean number of requests on one connection. A node that leaks for each one then grows.
 const REQUESTS_PER_CONNECTION: u64 = 50;
 
-/// What the clients have seen.
+/// The results of the clients' requests.
 #[derive(Default)]
 pub struct Tally {
     answered: u64,

@@ -160,8 +160,11 @@ impl Session {
             match self.receive().await {
                 Ok((b'Z', _)) => return result,
                 Ok((b'D', row)) => {
-                    let value = parse_row(&row).filter(|_| matches!(result, Ok(None)));
-                    result = Ok(Some(value.ok_or_else(|| invalid(format!("a row of {text}")))?));
+                    let is_first_row = matches!(result, Ok(None));
+                    match parse_row(&row) {
+                        Some(value) if is_first_row => result = Ok(Some(value)),
+                        _ => return Err(invalid(format!("a row of {text}"))),
+                    }
                 }
                 Ok(_) => {}
                 Err(refused @ Problem::Refused(..)) => result = Err(refused),

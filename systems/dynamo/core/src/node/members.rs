@@ -50,7 +50,7 @@ pub(super) struct Peer {
     pub boot: Option<u64>,
     /// The number of the start that has announced its stop.
     pub stopping_boot: Option<u64>,
-    /// What it has last announced because of a slow disk.
+    /// Its latest announcement about a slow disk.
     pub announcement: Option<Announcement>,
     pub is_reachable: bool,
     /// The view of its last heartbeat.

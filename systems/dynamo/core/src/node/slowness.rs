@@ -26,7 +26,7 @@ const ANNOUNCEMENT_TICKS: u64 = 10;
 /// The ticks after which a node steps back without all releases: several slow syncs.
 const YIELD_TICKS: u64 = 20;
 
-/// What a node announces about the keys whose first primary it is.
+/// Whether a node coordinates the keys for which it is the first primary.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Stance {
