@@ -84,6 +84,8 @@ struct Task {
     call: Option<u64>,
     /// The tick at which `call` last changed.
     polled: Ticks,
+    /// The time at which `call` arrived. Its caller waits by the clock, however late the ticks are.
+    called: Moment,
     transaction: Option<TransactionNumber>,
     session: SessionNumber,
     /// Whether it fails as soon as it waits for a lock.
@@ -169,6 +171,7 @@ impl Gateway {
             job: Job::Starting(operation),
             call: Some(id),
             polled: cx.local.now,
+            called: cx.out.now(),
             transaction,
             session,
             is_withdrawn: false,
@@ -183,7 +186,9 @@ impl Gateway {
             let refusal = Refusal::Unknown("The node has given the call up.".into());
             return cx.out.indicate(Output::Reply { id, reply: Reply::Keys(Err(refusal)) });
         };
-        (task.call, task.polled) = (Some(id), cx.local.now);
+        task.call = Some(id);
+        task.polled = cx.local.now;
+        task.called = cx.out.now();
         self.advance(task, None, cx);
     }
 
@@ -250,6 +255,7 @@ impl Gateway {
         if now.is_multiple_of((period as u64).max(1)) {
             self.holds = [None, self.holds[0]];
         }
+        let long_poll = settings.groups.tick.saturating_mul(settings.long_poll as u32);
         for (number, mut task) in mem::take(&mut self.tasks) {
             for flight in
                 task.requests.flights.iter_mut().filter(|it| now - it.sent >= settings.retry)
@@ -260,7 +266,9 @@ impl Gateway {
             if task.is_withdrawn {
                 task.requests.withdraw(cx);
             }
-            if let Some(id) = task.call.take_if(|_| now - task.polled >= settings.long_poll) {
+            if cx.out.now() >= task.called + long_poll
+                && let Some(id) = task.call.take()
+            {
                 task.polled = now;
                 cx.out.indicate(Output::Reply { id, reply: Reply::Later(number) });
             }

@@ -70,6 +70,8 @@ pub struct World {
     /// The messages of single ranges' logs.
     pub sent_by_ranges: u64,
     pub narrow: Option<NarrowLink>,
+    /// The time by which every timer fires late, as on a busy processor.
+    pub lateness: Duration,
 }
 
 /// The one link over which a node gets all its packets.
@@ -115,7 +117,8 @@ impl Driver<StoredNode> for World {
     }
 
     fn set(&mut self, timer: Timer, range: Range<Duration>) {
-        self.timers.insert((self.me, timer), self.now + self.random.duration(&range));
+        let delay = self.random.duration(&range) + self.lateness;
+        self.timers.insert((self.me, timer), self.now + delay);
     }
 
     fn cancel(&mut self, timer: Timer) {
@@ -184,6 +187,7 @@ impl Cluster {
             sent,
             sent_by_ranges,
             narrow: None,
+            lateness: Duration::ZERO,
         };
         let (nodes, disks, out) =
             (BTreeMap::new(), BTreeMap::new(), Out::new(Choices::Seeded(Random::new(seed))));

@@ -1,8 +1,12 @@
-//! Faults that last, and that leave every node running: narrow links, cut links and slow disks.
+//! Faults that last, and that leave every node running: narrow links, cut links, slow disks and
+//! busy processors.
+
+use std::time::Duration;
 
 use model::{Moment, NodeId};
 use served::Served;
 use spanner::{Call, Settings};
+use spanner_keys::Request;
 
 use crate::cluster::{Cluster, NarrowLink, put};
 
@@ -100,4 +104,19 @@ fn a_node_leads_nothing_while_its_disk_is_slow() {
     }
     cluster.submit(0, Call::SlowDisk(false));
     cluster.until("it leads again", |it| leaders(it, 1).contains(&0));
+}
+
+#[test]
+fn an_unfinished_call_is_continued_in_time_although_ticks_are_late() {
+    let mut cluster = Cluster::new(None);
+    cluster.isolate(&[1]);
+    cluster.world().lateness = Duration::from_millis(500);
+    let mut ticket = cluster.submit(1, Request::Split("a".into()));
+    for _ in 0..3 {
+        let earlier = ticket;
+        // The platform fails a call after 7 s.
+        cluster.run_for(4000);
+        assert_eq!(cluster.poll(&mut ticket), None);
+        assert_ne!(ticket, earlier);
+    }
 }
