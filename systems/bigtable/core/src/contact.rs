@@ -117,6 +117,8 @@ impl Contact {
                         (from, Message::Ask(ticket, session, question))
                     }
                     Errand::Answer(reply) => (from, Message::Answer(ticket, reply)),
+                    Errand::Stopping(session) => (from, Message::Stopping(session)),
+                    Errand::Released(session) => (from, Message::Released(session)),
                 });
             }
             _ => {}
@@ -136,6 +138,8 @@ impl Contact {
         let (ticket, errand) = match message {
             Message::Ask(ticket, session, question) => (ticket, Errand::Ask(session, question)),
             Message::Answer(ticket, reply) => (ticket, Errand::Answer(reply)),
+            Message::Stopping(session) => (0, Errand::Stopping(session)),
+            Message::Released(session) => (0, Errand::Released(session)),
             message => return (to, message),
         };
         (master, Message::Relay(Box::new(Relay { from, to, ticket, errand })))

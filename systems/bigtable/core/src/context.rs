@@ -100,6 +100,11 @@ impl Context<'_> {
         self.effects.messages.push_back((to, message));
     }
 
+    /// Returns whether messages get to a node, directly or through the master.
+    pub fn reaches(&self, node: NodeId) -> bool {
+        node == self.me || self.connected.contains(&node) || self.relayed.contains(&node)
+    }
+
     /// Sends a message to the holder of a session, if it still has its lock.
     pub fn tell(&mut self, session: Session, message: Message) {
         if let Some(holder) = self.view.servers.get(&session) {

@@ -64,6 +64,9 @@ pub struct Relay {
 pub enum Errand {
     Ask(Session, Question),
     Answer(Reply),
+    /// These two need no ticket.
+    Stopping(Session),
+    Released(Session),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -138,7 +141,7 @@ impl Message {
             Message::Answer(_, reply) => reply,
             Message::Relay(relay) => match &mut relay.errand {
                 Errand::Answer(reply) => reply,
-                Errand::Ask(..) => return None,
+                Errand::Ask(..) | Errand::Stopping(_) | Errand::Released(_) => return None,
             },
             _ => return None,
         };
@@ -155,6 +158,7 @@ impl Message {
             Message::Relay(relay) => match &relay.errand {
                 Errand::Ask(_, question) => question_size(question),
                 Errand::Answer(reply) => reply_size(reply),
+                Errand::Stopping(_) | Errand::Released(_) => 0,
             },
             Message::Flushed(report) => 64 * report.tablets.len(),
             Message::Located(_, _, tablets) => 64 * tablets.len(),

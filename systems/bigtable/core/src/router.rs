@@ -459,5 +459,5 @@ fn finish(id: u64, reply: Reply, cx: &mut Context<'_>) {
 
 fn can_reach(session: Session, cx: &Context<'_>) -> bool {
     let node = cx.view.servers.get(&session).map(|holder| &holder.node);
-    node.is_some_and(|it| *it == cx.me || cx.connected.contains(it) || cx.relayed.contains(it))
+    node.is_some_and(|node| cx.reaches(*node))
 }

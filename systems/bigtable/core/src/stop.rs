@@ -36,7 +36,7 @@ impl Stop {
 
     /// Asks the nodes again that have neither answered nor gone.
     pub fn announce(&mut self, cx: &mut Context<'_>) {
-        self.awaited.retain(|node| *node == cx.me || cx.connected.contains(node));
+        self.awaited.retain(|node| cx.reaches(*node));
         for &node in &self.awaited {
             cx.send(node, Message::Stopping(self.session));
         }

@@ -248,3 +248,21 @@ fn a_write_in_flight_outlasts_the_orderly_stop_of_its_server() {
         assert_eq!(value_of(&mut cluster, "b"), Ok(b"1".to_vec()));
     }
 }
+
+#[test]
+fn an_orderly_stop_waits_for_a_server_behind_a_cut_link() {
+    let mut cluster = Cluster::with_table(3, tiny());
+    let master = cluster.master();
+    let [server, client] = [1, 2].map(|step| NodeId((master.0 + step) % 3));
+    move_table(&mut cluster, server);
+    cluster.cut([(server, client), (client, server)]);
+    let put = |key| Call::Request(write(key, Mutation::set("f", "", 0, b"1".to_vec())));
+    cluster.pass(10);
+    let done = cluster.call_at(client, put("a"));
+    let in_flight = cluster.send(client, put("b"));
+    let began = cluster.now;
+    cluster.stop(server);
+    assert_eq!(cluster.now, began, "All nodes release it at once.");
+    assert_eq!(cluster.reply(in_flight), done);
+    assert_eq!(value_of(&mut cluster, "b"), Ok(b"1".to_vec()));
+}
