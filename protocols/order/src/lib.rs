@@ -10,6 +10,7 @@
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 
+mod backoff;
 #[cfg(feature = "lab")]
 pub mod lab;
 pub mod multi_paxos;

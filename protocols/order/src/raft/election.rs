@@ -11,9 +11,18 @@ use super::{
 impl<V: Value> Raft<V> {
     /// Enters a higher term as a follower (Raft fig. 2, All servers 2).
     pub(super) fn enter_term(&mut self, term: u64, out: &mut Out<Self>) {
-        (self.term, self.has_acknowledged_nothing) = (term, true);
+        self.raise_term(term);
         self.vote = None;
         self.become_follower(None, out);
+    }
+
+    fn raise_term(&mut self, term: u64) {
+        self.term = term;
+        self.has_acknowledged_nothing = true;
+        // Without pre-votes, the terms of a node also rise while it is cut off.
+        if self.setup.has_pre_vote {
+            self.backoff.note_term();
+        }
     }
 
     /// Becomes a follower of the given leader, or of no leader until one sends a message.
@@ -33,6 +42,7 @@ impl<V: Value> Raft<V> {
         if self.role != (Role::Follower { leader: Some(leader) }) {
             self.become_follower(Some(leader), out);
         }
+        self.backoff.note_leader();
         self.promise_silence(out.now());
         if self.setup.has_pre_vote {
             // The leader counts as alive for the shortest election timeout.
@@ -43,7 +53,7 @@ impl<V: Value> Raft<V> {
     }
 
     pub(super) fn reset_election_timer(&self, out: &mut Out<Self>) {
-        out.set(Timer::Election, self.setup.election_timeout.clone());
+        out.set(Timer::Election, self.backoff.election_timeout(&self.setup.election_timeout));
     }
 
     /// Handles an election timeout (Raft fig. 2, Followers 2 and Candidates 4).
@@ -124,7 +134,7 @@ impl<V: Value> Raft<V> {
         let Some(term) = self.term.checked_add(1) else {
             return; // A faulty peer has used up all terms, and a node votes once in each.
         };
-        (self.term, self.has_acknowledged_nothing) = (term, true);
+        self.raise_term(term);
         self.vote = Some(self.me());
         self.role = Role::Candidate { votes: NodeSet::EMPTY };
         out.indicate(Indication::Leader { term, leader: None });
@@ -233,15 +243,17 @@ impl<V: Value> Raft<V> {
             return;
         };
         leader.heartbeats += 1;
-        if setup.heartbeat_interval * leader.heartbeats < setup.election_timeout.start {
+        let waited = setup.heartbeat_interval * leader.heartbeats;
+        if waited < setup.election_timeout.start {
             return;
         }
-        leader.heartbeats = 0;
         // A successor that could not take over in this time never will.
         leader.successor = None;
-        let mut contacts = core::mem::take(&mut leader.contacts);
-        contacts.insert(me);
-        if setup.has_pre_vote && !members.has_quorum(contacts) {
+        leader.contacts.insert(me);
+        if !setup.has_pre_vote || members.has_quorum(leader.contacts) {
+            leader.heartbeats = 0;
+            leader.contacts = NodeSet::EMPTY;
+        } else if waited >= self.backoff.quorum_timeout(setup.election_timeout.start) {
             self.become_follower(None, out);
         }
     }

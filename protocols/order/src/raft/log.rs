@@ -217,6 +217,23 @@ impl<V: Clone> Log<V> {
         self.entries.get(from..).unwrap_or_default()
     }
 
+    /// Returns whether the entries after an index may take long on a narrow link: they fill an
+    /// eighth of a message, which a served node sends in a quarter of a second at 4 Mbit/s. A state
+    /// that replaces them counts as heavy, too.
+    pub(crate) fn is_heavy_after(
+        &self,
+        index: u64,
+        weight_of: fn(&V) -> usize,
+        full: usize,
+    ) -> bool {
+        let commands = self.entries_after(index).iter().filter_map(|entry| entry.content.command());
+        let mut sums = commands.scan(0, |sum, command| {
+            *sum += weight_of(command);
+            Some(*sum)
+        });
+        index < self.base.index || sums.any(|sum| sum >= full.div_ceil(8))
+    }
+
     /// Appends an entry that is not yet saved.
     pub fn push(&mut self, entry: Entry<V>) {
         assert!(entry.term >= self.last().term, "Terms must not decrease along the log.");

@@ -79,6 +79,8 @@ use reads::Reads;
 use replication::Progress;
 use serde::{Deserialize, Serialize};
 
+use crate::backoff::Backoff;
+
 /// The number of Appends to one follower that may be in flight. With [`APPEND_WEIGHT`] they add up
 /// to 7 MiB, less than the 8 MiB that the server queues for a slow peer, so no Append is sent only
 /// to be dropped there. Entries that do not fit wait and form larger batches.
@@ -227,6 +229,8 @@ pub struct Raft<V> {
     /// it; see `rollback.rs`.
     #[serde(skip)]
     has_acknowledged_nothing: bool,
+    #[serde(skip)]
+    backoff: Backoff,
     /// The last index that is known to be committed. All entries up to it have been delivered.
     commit: u64,
     /// The last commit index that was saved.
@@ -418,6 +422,7 @@ impl<V: Value> Raft<V> {
             log: Log::new(base),
             lost: Position::default(),
             has_acknowledged_nothing: false,
+            backoff: Backoff::default(),
             commit: 0,
             saved_commit: 0,
             silent_until: Moment::ZERO,
@@ -571,7 +576,8 @@ impl<V: Value> Raft<V> {
 }
 
 // Equality and hash ignore the setup, which is the same in all states of a run. They also ignore
-// `has_acknowledged_nothing`, which has an effect only after a disk has lost durable records.
+// `has_acknowledged_nothing`, which has an effect only after a disk has lost durable records, and
+// `backoff`, which only lengthens waits.
 
 impl<V: Value> PartialEq for Raft<V> {
     fn eq(&self, other: &Self) -> bool {

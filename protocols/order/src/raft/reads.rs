@@ -153,6 +153,7 @@ impl<V: Value> Raft<V> {
         leader.contacts.insert(from);
         if let Some(progress) = leader.members.get_mut(&from) {
             progress.round = progress.round.max(round);
+            progress.is_link_busy = false;
         }
         if leader.reads.confirming.is_empty() && !uses_leases {
             return;

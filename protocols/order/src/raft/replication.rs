@@ -29,6 +29,9 @@ pub(super) struct Progress {
     silent_heartbeats: u8,
     /// The last heartbeat round that the member has replied to.
     pub(super) round: u64,
+    /// Whether it lacks heavy entries, and has not replied since the last heartbeat. That heartbeat
+    /// may wait behind the entries, and a copy of them would only add to the delay.
+    pub(super) is_link_busy: bool,
 }
 
 impl Progress {
@@ -41,6 +44,7 @@ impl Progress {
             sent_commit: 0,
             silent_heartbeats: 0,
             round: 0,
+            is_link_busy: false,
         }
     }
 
@@ -320,9 +324,14 @@ impl<V: Value> Raft<V> {
             return;
         };
         leader.has_asked_successor = false; // The message may be lost.
+        let Setup { weight_of, append_weight, .. } = *self.setup;
         for progress in leader.members.values_mut() {
+            let sent_after = if progress.is_probing { progress.next - 1 } else { progress.matched };
+            let is_heavy = self.log.is_heavy_after(sent_after, weight_of, append_weight);
             if progress.is_up_to_date() {
                 progress.silent_heartbeats = 0;
+            } else if is_heavy && progress.is_link_busy {
+                // This heartbeat does not count.
             } else if progress.silent_heartbeats < self.setup.max_silent_heartbeats {
                 progress.silent_heartbeats += 1;
             } else if progress.is_probing {
@@ -330,6 +339,7 @@ impl<V: Value> Raft<V> {
             } else {
                 progress.probe(progress.matched + 1);
             }
+            progress.is_link_busy = is_heavy;
             if repeats_commit {
                 progress.sent_commit = 0;
             }

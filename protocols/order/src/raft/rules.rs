@@ -143,17 +143,16 @@ fn needs_quorum<V: Value>(step: &Step<V>) -> bool {
     else {
         return true;
     };
-    let is_over = setup.heartbeat_interval * (old.heartbeats + 1) >= setup.election_timeout.start;
+    let waited = setup.heartbeat_interval * (old.heartbeats + 1);
+    let is_over = waited >= setup.election_timeout.start;
     let contacts = old.contacts.union(NodeSet::from_iter([node.me()]));
-    let must_resign = is_over && setup.has_pre_vote && !node.members().has_quorum(contacts);
+    let is_alone = setup.has_pre_vote && !node.members().has_quorum(contacts);
+    let must_resign =
+        is_alone && waited >= node.backoff.quorum_timeout(setup.election_timeout.start);
     match step.after.leadership() {
         None => must_resign,
-        Some(new) if is_over => {
-            !must_resign
-                && new.heartbeats == 0
-                && new.contacts.is_empty()
-                && new.successor.is_none()
-        }
+        Some(new) if must_resign || (is_over && new.successor.is_some()) => false,
+        Some(new) if is_over && !is_alone => new.heartbeats == 0 && new.contacts.is_empty(),
         Some(new) => new.heartbeats == old.heartbeats + 1,
     }
 }

@@ -14,8 +14,8 @@ impl<V: Value> Zab<V> {
         if !self.may_lead() {
             return;
         }
-        self.look(out);
         self.promise(epoch, Some(self.me()), out);
+        self.look(out);
         self.role = Role::Leading(Leader::new(mandate, self.members(), self.log.last().index));
         self.reset_heartbeat_timer(out);
         self.request_promises(mandate, out);
@@ -90,12 +90,18 @@ impl<V: Value> Zab<V> {
         let is_established = is_established || was_established;
         self.set_role(Role::Following { leader, is_established }, out);
         self.promise(epoch, Some(leader), out);
+        if is_established && self.is_synchronised() {
+            self.backoff.note_leader();
+        }
         self.note_contact(out.now());
         self.await_leader(out);
     }
 
     /// Saves the promise to accept nothing of earlier epochs.
     pub(super) fn promise(&mut self, epoch: u64, leader: Option<NodeId>, out: &mut Out<Self>) {
+        if epoch > self.accepted_epoch {
+            self.backoff.note_term();
+        }
         if (self.accepted_epoch, self.promised_to) != (epoch, leader) {
             (self.accepted_epoch, self.promised_to) = (epoch, leader);
             out.save(Record::AcceptedEpoch { epoch, leader });

@@ -4,7 +4,7 @@ use model::{NodeId, NodeMap, NodeSet, Out, Value};
 
 use super::progress::{Progress, Stage};
 use super::reads::Reads;
-use super::{Mandate, Role, Timer, Zab};
+use super::{Mandate, Role, Setup, Timer, Zab};
 use crate::raft::Members;
 
 /// The state that only a leader has, from discovery on.
@@ -97,7 +97,12 @@ impl<V: Value> Zab<V> {
         }
         let Role::Leading(leader) = &mut self.role else { return };
         leader.has_asked_successor = false;
-        leader.followers.values_mut().for_each(|progress| progress.note_heartbeat(limit));
+        let Setup { weight_of, message_weight, .. } = *self.setup;
+        for progress in leader.followers.values_mut() {
+            let is_heavy =
+                self.log.is_heavy_after(progress.known_slot(), weight_of, message_weight);
+            progress.note_heartbeat(limit, is_heavy);
+        }
         let unknown = leader.members_at(Stage::Unknown);
         // The layer above may drop acknowledgements for a while; see `Order::counts_for_quorum`.
         if leader.followers.get(&me).is_some_and(|own| !own.has_reached(saved, 0)) {

@@ -48,7 +48,8 @@
 //! - A node is its own peer: a leader promises and acknowledges by durable messages to itself.
 //! - Members change through a joint configuration (`members.rs`), and reads are linearizable
 //!   (`reads.rs`). The history is stored in the same [`Log`] as Raft's, with epochs as its terms.
-//! - One timeout detects all failures, unless a node has ZooKeeper's limits (`silence.rs`).
+//! - One timeout detects all failures, unless a node has ZooKeeper's limits (`silence.rs`). It
+//!   doubles while epochs fail.
 
 mod broadcast;
 mod discovery;
@@ -85,6 +86,7 @@ pub use setup::Setup;
 use silence::Silence;
 pub use zxid::{Candidate, History, Zxid};
 
+use crate::backoff::Backoff;
 use crate::raft::{Base, Log, Members};
 
 /// One node of Zab.
@@ -111,6 +113,8 @@ pub struct Zab<V> {
     role: Role,
     /// The limits for silent peers, if they differ from the election timeout.
     silence: Option<Silence>,
+    /// It only lengthens waits, so equality and hash ignore it.
+    backoff: Backoff,
 }
 
 /// The role of a node, with ZooKeeper's names.
@@ -237,6 +241,7 @@ impl<V: Value> Zab<V> {
             saved_commit: 0,
             role: Role::Looking(Election::default()),
             silence: None,
+            backoff: Backoff::default(),
         }
     }
 

@@ -34,12 +34,23 @@ pub(super) struct Progress {
     is_recovering: bool,
     /// The number of heartbeats since the member last advanced, while it owes a reply.
     silent_heartbeats: u8,
+    /// Whether it lacks heavy transactions, and has not replied since the last ping. That ping may
+    /// wait behind the transactions, and a copy of them would only add to the delay.
+    pub is_link_busy: bool,
 }
 
 impl Progress {
     /// Returns whether the member is synchronised and lacks at most `lag` of the first slots.
     pub fn has_reached(&self, slot: u64, lag: u64) -> bool {
         self.stage == Stage::Synchronised && self.acknowledged.saturating_add(lag) >= slot
+    }
+
+    /// Returns the slot after which the messages in flight probably begin.
+    pub fn known_slot(&self) -> u64 {
+        match self.stage {
+            Stage::Synchronising(last) => last.counter,
+            Stage::Unknown | Stage::Synchronised => self.acknowledged,
+        }
     }
 
     /// Returns whether the window has room for another message.
@@ -87,15 +98,18 @@ impl Progress {
 
     /// Counts a heartbeat. After `limit` of them without a reply, the messages in flight count as
     /// lost.
-    pub fn note_heartbeat(&mut self, limit: u8) {
+    pub fn note_heartbeat(&mut self, limit: u8, lacks_heavy: bool) {
         self.sent_commit = None; // A Commit has no reply, so it is repeated.
         if self.in_flight == 0 && self.sent == self.acknowledged {
             self.silent_heartbeats = 0;
+        } else if lacks_heavy && self.is_link_busy {
+            // This heartbeat does not count.
         } else if self.silent_heartbeats < limit {
             self.silent_heartbeats += 1;
         } else {
             self.go_back();
         }
+        self.is_link_busy = lacks_heavy;
     }
 
     fn go_back(&mut self) {

@@ -100,6 +100,7 @@ impl<V: Value> Zab<V> {
         let before = leader.reached(members, |progress| progress.round);
         if let Some(progress) = leader.followers.get_mut(&from) {
             progress.round = progress.round.max(round);
+            progress.is_link_busy = false;
         }
         let confirmed = leader.reached(members, |progress| progress.round);
         if let Some(done) = leader.reads.confirming.take_if(|it| it.round <= confirmed) {

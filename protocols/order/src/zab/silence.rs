@@ -91,7 +91,7 @@ impl<V: Value> Zab<V> {
     /// Sets the time for which a follower waits for the next message of its leader.
     pub(super) fn await_leader(&self, out: &mut Out<Self>) {
         let Role::Following { leader, is_established } = self.role else { return };
-        let mut timeout = self.setup.election_timeout.start;
+        let mut timeout = self.backoff.election_timeout(&self.setup.election_timeout).start;
         // A leader that has removed itself steps down without a vote.
         if let Some(silence) = &self.silence
             && silence.connected.contains(leader)
@@ -112,7 +112,7 @@ impl<V: Value> Zab<V> {
 
     /// Returns the time for which a leader waits for the replies of a quorum.
     pub(super) fn quorum_timeout(&self) -> Duration {
-        let usual = self.setup.election_timeout.start;
+        let usual = self.backoff.quorum_timeout(self.setup.election_timeout.start);
         match &self.silence {
             Some(silence) if self.members().has_quorum(silence.connected) => {
                 usual.max(silence.limit(self.primary().is_some()))
@@ -124,7 +124,7 @@ impl<V: Value> Zab<V> {
     /// Returns the range from which the length of a round or of a discovery is drawn.
     pub(super) fn round_timeout(&self) -> Range<Duration> {
         let usual = self.setup.election_timeout.clone();
-        let Some(silence) = &self.silence else { return usual };
+        let Some(silence) = &self.silence else { return self.backoff.election_timeout(&usual) };
         let doubled = usual.start * (1 << silence.doublings);
         let added = doubled.min(silence.init_limit).saturating_sub(usual.start);
         usual.start + added..usual.end + added

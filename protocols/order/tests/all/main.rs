@@ -1,6 +1,7 @@
 //! Tests of this family with the tools of the lab.
 
 mod discarded;
+mod impairments;
 mod primary_order;
 mod raft_members;
 mod rules;

@@ -1,0 +1,62 @@
+//! Lengthens the timeouts of a node whose elections fail, until they end on a slow disk too.
+//!
+//! A vote needs a sync. If that takes longer than the election timeout, each candidate has begun
+//! the next term when its votes arrive. So every term without a leader doubles the timeout. Only a
+//! node that reaches a quorum begins a term, so a partition lengthens nothing.
+//!
+//! A follower returns to the usual timeout, and so detects a crash as quickly as before. A leader
+//! keeps its longer one, because its quorum may still answer as slowly as it has voted.
+
+use core::ops::Range;
+use core::time::Duration;
+
+const MAX_DOUBLINGS: u8 = 4;
+
+/// The timeout that doubles no further.
+const LONG_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The time for which any leader waits for its quorum. A follower answers nothing during a slow
+/// sync. No election waits for this time, unless the leader can send but not receive.
+const MIN_QUORUM_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The terms that a node has entered since it last followed a leader.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Backoff {
+    terms: u8,
+}
+
+impl Backoff {
+    pub fn note_term(&mut self) {
+        self.terms = self.terms.saturating_add(1);
+    }
+
+    pub fn note_leader(&mut self) {
+        self.terms = 0;
+    }
+
+    /// Returns the range from which the length of an election is drawn.
+    pub fn election_timeout(self, usual: &Range<Duration>) -> Range<Duration> {
+        let factor = self.factor(usual.start);
+        usual.start * factor..usual.end * factor
+    }
+
+    /// Returns the time for which a leader waits for the replies of a quorum.
+    pub fn quorum_timeout(self, usual: Duration) -> Duration {
+        let timeout = match self.factor(usual) {
+            1 => usual,
+            // The votes may have come only just in time.
+            factor => 2 * factor * usual,
+        };
+        timeout.max(MIN_QUORUM_TIMEOUT)
+    }
+
+    fn factor(self, usual: Duration) -> u32 {
+        let mut factor = 1;
+        for _ in 0..self.terms.saturating_sub(1).min(MAX_DOUBLINGS) {
+            if usual * factor < LONG_TIMEOUT {
+                factor *= 2;
+            }
+        }
+        factor
+    }
+}
