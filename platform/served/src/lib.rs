@@ -105,6 +105,12 @@ pub trait Served:
         None
     }
 
+    /// Notes that further bytes of a long message have arrived. Its sender is alive, although its
+    /// heartbeats wait behind that message.
+    fn note_partial_message(&mut self, from: NodeId, out: &mut model::Out<Self>) {
+        let _ = (from, out);
+    }
+
     /// Returns the member that leads, if the system has a leader and this process knows it.
     fn leader(&self) -> Option<NodeId> {
         None

@@ -220,6 +220,7 @@ impl<P: Served> EventLoop<P> {
                 }
                 self.process_message(from, message);
             }
+            self.note_partial_messages();
             while let Some(timer) = self.environment.timers.take_expired(self.environment.now) {
                 (self.inputs.has_timer, self.environment.is_timed) = (true, true);
                 self.step(Step::Timer(timer));
@@ -316,6 +317,13 @@ impl<P: Served> EventLoop<P> {
             self.visits.receive(from, tags, &message, P::awaits_commit(&message));
         }
         self.step(Step::Message(from, message));
+    }
+
+    fn note_partial_messages(&mut self) {
+        let EventLoop { host, out, environment, .. } = self;
+        while let Some(from) = environment.peers.take_partial_sender() {
+            host.run(|process, out| process.note_partial_message(from, out), out, environment);
+        }
     }
 
     /// Follows names to new addresses, and passes the news of the connections to the process.

@@ -63,6 +63,8 @@ pub(super) struct InboundConnection {
     /// length that a header announces.
     buffer: Vec<u8>,
     pub frames: u64,
+    /// Whether its last bytes have completed no frame, until somebody takes that news.
+    pub has_partial_frame: bool,
     /// The hello, if it has announced a question.
     asking: Option<Hello>,
     handshake: Handshake,
@@ -79,6 +81,7 @@ impl InboundConnection {
             order,
             buffer: Vec::new(),
             frames: 0,
+            has_partial_frame: false,
             asking: None,
             handshake: Handshake::NotBegun,
         }
@@ -115,7 +118,9 @@ impl InboundConnection {
             budget = budget.saturating_sub(count);
             match self.peer {
                 Some(peer) => {
+                    let earlier = self.frames;
                     self.decode(&chunk[..count], |payload| deliver(peer, payload))?;
+                    self.has_partial_frame = self.frames == earlier;
                     // The socket had no more bytes, and the poll reports later ones.
                     if count < wanted && !is_closed && !self.stream.has_tls() {
                         return Ok(ReadResult::Drained);

@@ -366,6 +366,13 @@ impl Peers {
         }
     }
 
+    /// Returns a peer that has sent a further part of a long frame since it was last returned.
+    pub fn take_partial_sender(&mut self) -> Option<NodeId> {
+        let connection = self.inbound.iter_mut().flatten().find(|it| it.has_partial_frame)?;
+        connection.has_partial_frame = false;
+        connection.peer
+    }
+
     /// Opens connections, and closes those that are stalled or sent no hello. The caller must call
     /// this once in every iteration of its loop, and the poll must not sleep beyond the returned
     /// time.

@@ -53,6 +53,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// but this slow has missed all timeouts of the protocols anyway.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The time without progress after which each flush tries to write, although the poll is silent.
+const WRITE_RETRY_DELAY: Duration = Duration::from_millis(250);
+
 #[derive(Debug)]
 enum State {
     /// There is no connection. The next attempt starts at the given time, which the next tick sets.
@@ -262,6 +265,11 @@ impl OutboundConnection {
                 self.close();
                 return (StateChange::Disconnected(reason), Some(now + self.retry_delay));
             }
+        }
+        // The poll reports room only once a third of the socket's buffer is free, which takes
+        // seconds on a narrow link. A write shows any progress.
+        if self.stalled_since.is_some_and(|since| now >= since + WRITE_RETRY_DELAY) {
+            self.is_blocked = false;
         }
         let (since, timeout, reason) = match &mut self.state {
             State::Disconnected(_) => return (StateChange::None, None),

@@ -205,6 +205,10 @@ impl<D: Disk> Served for StoredNode<D> {
         self.node.progress()
     }
 
+    fn note_partial_message(&mut self, from: NodeId, out: &mut Out<Self>) {
+        self.run(out, |node, out| node.note_partial_message(from, out));
+    }
+
     fn take_work(&mut self, has_idle_thread: bool) -> Option<Work<D>> {
         let job = self.node.engine.next_job(has_idle_thread)?;
         Some(Work { job, outcome: None, disk: self.disk.clone() })

@@ -163,6 +163,20 @@ fn frames_can_arrive_byte_by_byte() {
 }
 
 #[test]
+fn each_part_of_a_long_frame_shows_once_that_its_sender_is_alive() {
+    let mut cluster = TestCluster::new(2);
+    cluster.start(0);
+    let mut stream = connect(&cluster, &hello(1, CLUSTER, 1, 0));
+    let frame = frame(&[7; 1000]);
+    for part in [&frame[..100], &frame[100..200]] {
+        stream.write_all(part).unwrap();
+        cluster.until("a part has come", |it| it.node(0).take_partial_sender() == Some(NodeId(1)));
+        cluster.run_iteration();
+        assert_eq!(cluster.node(0).take_partial_sender(), None);
+    }
+}
+
+#[test]
 fn unidentified_connections_are_limited_in_number_and_in_time() {
     let mut cluster = TestCluster::new(2);
     cluster.start(0);

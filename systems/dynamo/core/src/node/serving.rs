@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use model::{Never, NodeId};
+use model::{Never, NodeId, Out};
 use served::{Progress, Report, Served};
 
 use super::Node;
@@ -93,6 +93,13 @@ impl Served for Node {
     fn progress(&self) -> Progress {
         let calls_in_flight = self.attempts.len().saturating_sub(self.waiting.len());
         Progress { calls_in_flight, size: self.checkpoint_bytes() as u64, ..Progress::default() }
+    }
+
+    fn note_partial_message(&mut self, from: NodeId, out: &mut Out<Node>) {
+        // A suspicion would drop the question that this message may answer, again and again.
+        if self.peers.get(&from).is_some_and(|peer| peer.is_reachable) {
+            self.with_accrual(out, |accrual, out| accrual.watch(from, out));
+        }
     }
 }
 

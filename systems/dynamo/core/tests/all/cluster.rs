@@ -313,7 +313,7 @@ impl Cluster {
         }
     }
 
-    fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Node, &mut Out<Node>)) {
+    pub fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Node, &mut Out<Node>)) {
         self.steps += 1;
         let (mut out, mut saved) = (Out::new(Choices::Seeded(Random::new(self.steps))), Vec::new());
         out.set_now(Moment::ZERO + Duration::from_millis(self.now));

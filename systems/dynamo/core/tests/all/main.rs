@@ -17,6 +17,7 @@ mod listings;
 mod members;
 mod moves;
 mod mutants;
+mod narrow_links;
 mod order;
 mod outages;
 mod oversized;

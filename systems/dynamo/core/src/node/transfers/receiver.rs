@@ -29,6 +29,9 @@ use crate::store::{Record, Staging, State, Update, change_bytes};
 /// The most that one step stages of a part and of the key's own changes. A frame has 64 MiB.
 const MAX_STAGED_BYTES: usize = 60 << 20;
 
+/// The ticks after which a question is first repeated. A busy sender needs some to make a part.
+const FIRST_RETRY_TICKS: u64 = 8;
+
 /// A transfer to this node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Incoming {
@@ -230,7 +233,7 @@ impl Node {
             }
             if !self.has_just_heard(incoming.sender, out) {
                 incoming.asked_at += 1;
-            } else if is_retry(age) {
+            } else if age >= FIRST_RETRY_TICKS && is_retry(age) {
                 out.send(incoming.sender, incoming.question(&key).into());
             }
             self.transfers.incoming.insert(key, incoming);
