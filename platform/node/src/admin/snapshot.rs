@@ -100,11 +100,15 @@ impl Snapshot {
         let (is_live, leader, connected) = (report.is_some(), status.leader(), status.connected());
         let Report { role, problem, members, gauges } = report.unwrap_or_default();
         let obstacle = health.obstacle();
+        // It hears the leader, but cannot pass a request on. A worker connects only when it must.
+        let is_mute = leader.is_some_and(|leader| leader != it.me && !connected.contains(&leader))
+            && !served::is_worker(it.me);
         let problem = match () {
             () if !is_live => Some("the event loop does not respond, perhaps because of the disk"),
             () if obstacle.is_some() => obstacle.as_deref(),
             () if !status.is_ready() => Some("this node waits for the state of the cluster"),
             () if it.needs_leader && leader.is_none() => Some(NO_LEADER),
+            () if it.needs_leader && is_mute => Some("this node cannot connect to its leader"),
             () => problem,
         };
         let member = |member: served::Member| MemberState {

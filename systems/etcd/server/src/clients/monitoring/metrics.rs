@@ -40,11 +40,12 @@ impl EtcdService {
     /// Returns the metrics that all systems have. Unlike the probes, a scrape reads no key.
     fn common_metrics(&self) -> Metrics {
         let EtcdService { status, config, queue, .. } = self;
-        let is_ready = status.is_ready() && status.leader().is_some() && !status.is_corrupt();
         let has_problem = status.has_no_space() || status.health().problem().is_some();
         let directory = status.directory();
         let connected = status.connected_members();
         let is_connected = |member| member == config.me || connected.contains(&member);
+        let reaches_leader = status.leader().is_some_and(is_connected);
+        let is_ready = status.is_ready() && reaches_leader && !status.is_corrupt();
         let reached = directory.members().filter(|(member, _)| is_connected(*member)).count();
         let mut metrics = Metrics::new("etcd");
         metrics.probes(is_ready, is_ready && !has_problem);
