@@ -5,11 +5,13 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Instant;
 
 use files::{Error, Files, Space};
 
 use crate::atomic_file::sync_name;
 use crate::gate::{DiskState, Gate};
+use crate::histogram::Histogram;
 use crate::{health, private};
 
 /// The length up to which a read allocates its buffer without asking for the size of the file.
@@ -26,6 +28,7 @@ pub struct DiskFiles {
     gate: Option<Arc<Gate>>,
     read_at: ReadAt,
     write_at: WriteAt,
+    sync_times: Option<Arc<Histogram>>,
     is_sole_writer: bool,
     /// The file that a sole writer has changed last.
     kept: Option<(String, Arc<File>)>,
@@ -40,6 +43,7 @@ impl DiskFiles {
             gate,
             read_at,
             write_at: File::write_all_at,
+            sync_times: None,
             is_sole_writer: false,
             kept: None,
         }
@@ -54,6 +58,11 @@ impl DiskFiles {
     /// Replaces the functions that move bytes, for example to bypass the page cache.
     pub fn with_transfers(self, read_at: ReadAt, write_at: WriteAt) -> DiskFiles {
         DiskFiles { read_at, write_at, ..self }
+    }
+
+    /// Adds the duration of each successful sync to a histogram.
+    pub fn with_sync_times(self, times: Arc<Histogram>) -> DiskFiles {
+        DiskFiles { sync_times: Some(times), ..self }
     }
 
     /// Keeps the last written file open. No other value may then create, rename or remove a file.
@@ -108,8 +117,13 @@ impl DiskFiles {
 
     /// Runs a sync. After a failure nobody knows what is durable, so a full disk counts as failed.
     fn sync_with(&self, sync: impl FnOnce() -> io::Result<()>) -> Result<(), Error> {
+        let began = Instant::now();
         let synced = self.gate.as_deref().map_or(Ok(()), Gate::pass).and_then(|()| sync());
-        synced.map_err(|error| self.failure(&error))
+        synced.map_err(|error| self.failure(&error))?;
+        if let Some(times) = &self.sync_times {
+            times.add(began.elapsed());
+        }
+        Ok(())
     }
 
     fn check<T>(&self, result: io::Result<T>) -> Result<T, Error> {

@@ -21,7 +21,7 @@ use model::NodeId;
 use crate::mutex::lock;
 use guard::Guard;
 pub(crate) use guard::Measurement;
-pub(crate) use pace::SyncMeter;
+pub use pace::SyncMeter;
 pub use space::Space;
 pub(crate) use verdict::Vitals;
 

@@ -27,6 +27,8 @@ pub(crate) enum Effect {
     Ask(Asker, Query),
     Finish(Ticket, Result<Outcome, Failure>),
     Warn(&'static str, String),
+    /// A disk with replicas has become slow, or none is any more.
+    SlowDisk(bool),
 }
 
 impl Effect {

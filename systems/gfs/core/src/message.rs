@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
+use core::time::Duration;
 
 use bytes::Bytes;
 use files::Space;
@@ -109,6 +110,10 @@ pub enum ToChunkserver {
     Trust { boot: u32, chunk: ChunkId },
     /// The master lets the mutations of this version use the reserve.
     UseReserve(ChunkId, Version),
+    /// A chunkserver whose syncs take long asks how long those of another take.
+    AskSyncTime,
+    /// The answer: their recent median.
+    SyncTime(Duration),
 }
 
 /// The answer to an attempt of a client.
@@ -502,6 +507,8 @@ impl Display for ToChunkserver {
             ToChunkserver::Verify(_, chunk, version) => write!(f, "Verify c{chunk} {version}"),
             ToChunkserver::Trust { chunk, .. } => write!(f, "Trust c{chunk}"),
             ToChunkserver::UseReserve(chunk, _) => write!(f, "UseReserve c{chunk}"),
+            ToChunkserver::AskSyncTime => f.write_str("AskSyncTime"),
+            ToChunkserver::SyncTime(time) => write!(f, "SyncTime {time:?}"),
             ToChunkserver::Discard(attempt) => write!(f, "Discard {attempt}"),
             ToChunkserver::Applied(chunk, _, Ok(count)) => write!(f, "Applied c{chunk} {count}"),
             ToChunkserver::Applied(chunk, _, Err(why)) => write!(f, "Not applied c{chunk} {why}"),

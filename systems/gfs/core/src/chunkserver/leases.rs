@@ -59,6 +59,11 @@ pub(super) struct Session {
 }
 
 impl Session {
+    /// Iterates over the primary and the secondaries.
+    pub fn servers(&self) -> impl Iterator<Item = NodeId> {
+        self.servers.iter().map(|(node, _)| *node)
+    }
+
     pub fn new(version: Version, servers: Vec<NodeId>, length: u64, now: Ticks) -> Session {
         Session {
             version,

@@ -6,6 +6,7 @@
 #[cfg(feature = "lab")]
 pub(crate) mod checks;
 mod copies;
+mod disk_speed;
 mod integrity;
 mod leases;
 mod pace;
@@ -30,6 +31,7 @@ use crate::message::{
 use crate::mutant::Mutant;
 use crate::settings::Ticks;
 use copies::Transfer;
+use disk_speed::DiskSpeed;
 use integrity::{LengthCheck, Quarantine, Verification};
 use leases::Session;
 use pace::Pace;
@@ -68,8 +70,7 @@ pub(crate) struct Chunkserver {
     /// The bytes of the reserve that chunks may still take.
     reserve: u64,
     is_measuring: bool,
-    /// Whether its disk is much slower than most others. Mutations then avoid it if they can.
-    pub is_disk_slow: bool,
+    pub speed: DiskSpeed,
     scrub: Scrub,
     /// The number of replicas that it has found damaged since its start.
     pub damages: u64,
@@ -141,8 +142,9 @@ impl Chunkserver {
             self.pushed.retain(|_, it| cx.now <= it.arrival.tick + cx.settings.step);
             self.pushed_bytes = self.pushed.values().map(|it| it.data.len()).sum();
             self.sessions.retain(|_, session| cx.now <= session.used + cx.settings.lease);
+            self.speed.compare(self.sessions.values().flat_map(Session::servers), cx);
         }
-        if self.is_disk_slow && cx.now.is_multiple_of(cx.settings.step) {
+        if self.speed.is_slow() && cx.now.is_multiple_of(cx.settings.step) {
             self.end_wide_leases(cx);
         }
         self.watch_copies(cx);
@@ -191,6 +193,8 @@ impl Chunkserver {
             }
             ToChunkserver::Trust { boot, .. } if boot != cx.boot => {}
             ToChunkserver::Trust { chunk, .. } => _ = self.quarantined.remove(&chunk),
+            ToChunkserver::AskSyncTime => self.speed.answer(from, cx),
+            ToChunkserver::SyncTime(time) => self.speed.note_answer(from, time),
         }
     }
 
@@ -300,7 +304,7 @@ impl Chunkserver {
             if self.space.free == 0 && self.reserve > 0 {
                 cx.tell_master(ToMaster::HasReserve);
             }
-            if self.is_disk_slow {
+            if self.speed.is_slow() {
                 cx.tell_master(ToMaster::SlowDisk);
             }
             cx.tell_master(ToMaster::Heartbeat(heartbeat));

@@ -70,6 +70,7 @@ impl Protocol for Server {
         arrival!("a replica refuses a version", Master(ToMaster::Advanced(.., Err(_)))),
         arrival!("a deposed primary refuses", Agent(_, ToAgent::Refused(Refusal::Stale))),
         arrival!("a secondary ends a lease", Chunkserver(ToChunkserver::Applied(.., Err(_)))),
+        arrival!("disks are compared", Chunkserver(ToChunkserver::SyncTime(_))),
         arrival!("a disk is slow", Master(ToMaster::SlowDisk)),
         Mark {
             name: "a job is half done",

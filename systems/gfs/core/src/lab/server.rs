@@ -349,6 +349,7 @@ impl Process for Server {
         self.disk = Disk::new(mem::take(&mut self.disk.saved));
         self.links = Links::new(out.choose(u32::MAX).into());
         self.with_node(out, Inner::start);
+        self.report_fast_disk(out);
         self.numbers.address(out);
     }
 

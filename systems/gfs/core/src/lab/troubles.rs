@@ -10,6 +10,9 @@ use super::rehearsal;
 use super::server::{Server, Timer};
 use crate::node::Call;
 
+const FAST_SYNC: Duration = Duration::from_millis(1);
+const STALLED_SYNC: Duration = Duration::from_millis(300);
+
 impl Server {
     /// Carries out an action that needs no node. Returns `false` for any other.
     pub(super) fn begin_trouble(&mut self, id: u64, action: Action, out: &mut Out<Self>) -> bool {
@@ -28,9 +31,11 @@ impl Server {
             }
             (None, _) => return false,
         }
-        // The program judges the disk by the syncs of its log, so it misses some stalls.
-        if matches!(action, Action::Stall { .. }) && id.is_multiple_of(2) {
-            self.report(Call::SlowDisk(true), out);
+        // The program notices a stall by the syncs of its log or of its replicas, or misses it.
+        match (action, id % 4) {
+            (Action::Stall { .. }, 0 | 2) => self.report(Call::SlowDisk(true), out),
+            (Action::Stall { .. }, 3) => self.report(Call::SyncTime(Some(STALLED_SYNC)), out),
+            _ => {}
         }
         true
     }
@@ -42,11 +47,16 @@ impl Server {
         match timer {
             Timer::Rollback | Timer::Syncs => self.save_files(out),
             Timer::Stall => {
-                self.report(Call::SlowDisk(false), out);
+                self.report_fast_disk(out);
                 self.wake_disk(out);
             }
             _ => {}
         }
+    }
+
+    pub(super) fn report_fast_disk(&mut self, out: &mut Out<Self>) {
+        self.report(Call::SlowDisk(false), out);
+        self.report(Call::SyncTime(Some(FAST_SYNC)), out);
     }
 
     fn hardware(&mut self) -> Hardware<'_> {

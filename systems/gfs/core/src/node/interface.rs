@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use core::fmt::{self, Display};
+use core::time::Duration;
 
 use model::NodeId;
 use replica::workers::WorkerMessageOf;
@@ -28,8 +29,10 @@ pub enum Call {
     Finished(JobId, Result<Done, Fault>),
     /// Bytes have arrived from this node.
     Received(NodeId, Bulk),
-    /// The disk has become much slower than those of most peers, or no longer is.
+    /// The disk of the log has become much slower than those of most peers, or no longer is.
     SlowDisk(bool),
+    /// The recent median of the syncs on the slowest disk with replicas, unless all are idle.
+    SyncTime(Option<Duration>),
 }
 
 /// A reply to a call, or a notice.
@@ -47,6 +50,9 @@ pub enum Reply {
     Send(NodeId, Bulk),
     /// A notice: the other nodes are these now.
     Peers(Box<Peers>),
+    /// A notice: a disk with replicas has become slow, or none is any more. A slow one gets no
+    /// writes, so the program must keep its [`Call::SyncTime`] current with syncs of its own.
+    SlowDisk(bool),
 }
 
 /// A message between nodes.
@@ -108,6 +114,8 @@ impl Display for Call {
             Call::Received(from, bulk) => write!(f, "{bulk} from {from}"),
             Call::SlowDisk(true) => f.write_str("the disk is slow"),
             Call::SlowDisk(false) => f.write_str("the disk is fast"),
+            Call::SyncTime(Some(time)) => write!(f, "a sync takes {time:?}"),
+            Call::SyncTime(None) => f.write_str("the disks are idle"),
         }
     }
 }
@@ -122,6 +130,8 @@ impl Display for Reply {
             Reply::Run(_, job) => job.fmt(f),
             Reply::Send(to, bulk) => write!(f, "{bulk} to {to}"),
             Reply::Peers(_) => f.write_str("peers"),
+            Reply::SlowDisk(true) => f.write_str("a disk is slow"),
+            Reply::SlowDisk(false) => f.write_str("no disk is slow"),
         }
     }
 }

@@ -175,6 +175,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
                 Effect::Finish(ticket, result) => {
                     out.indicate(Output::Notice(Reply::Done(ticket, result)));
                 }
+                Effect::SlowDisk(is_slow) => out.indicate(Output::Notice(Reply::SlowDisk(is_slow))),
                 Effect::Warn(event, text) => {
                     out.indicate(Output::Warning { event: event.into(), text });
                 }
@@ -236,7 +237,8 @@ impl<O: Order<Command = Ordered>> Node<O> {
             }
             Call::Received(from, _) if self.is_stranger(from) => {}
             Call::Received(from, bulk) => self.take_bulk(from, bulk, out),
-            Call::SlowDisk(is_slow) => self.roles.chunkserver.is_disk_slow = is_slow,
+            Call::SlowDisk(is_slow) => self.roles.chunkserver.speed.is_log_slow = is_slow,
+            Call::SyncTime(time) => self.roles.chunkserver.speed.sync_time = time,
         }
         out.indicate(Output::Reply { id, reply: Reply::Accepted });
     }

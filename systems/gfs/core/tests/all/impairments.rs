@@ -4,6 +4,10 @@ use gfs::lab::{Action, Answer, Change, JobKind};
 
 use crate::network::Network;
 
+/// The remainders by four of a stall's number that decide how its node notices it.
+const NOTICED_BY_LOG: u64 = 2;
+const NOTICED_BY_REPLICAS: u64 = 3;
+
 fn append(letter: u8) -> Action {
     Action::Change { file: 0, change: Change::Append, letter, length: 1 }
 }
@@ -33,12 +37,43 @@ fn both_ends_of_a_cut_link_append_to_one_chunk_on_three_replicas() {
 
 #[test]
 fn appends_leave_a_slow_disk_out_and_it_gets_its_replica_when_they_end() {
+    leave_out_and_repair(NOTICED_BY_LOG);
+}
+
+#[test]
+fn a_disk_without_the_log_is_compared_with_those_of_the_other_replicas() {
+    leave_out_and_repair(NOTICED_BY_REPLICAS);
+}
+
+#[test]
+fn no_disk_is_slow_if_all_are() {
     let mut network = Network::new(None);
-    network.call(0, append(b'a'));
-    // The node reports a stall whose request has an even number.
-    let stall = network.begin(2, Action::Stall { job: JobKind::Write, millis: u16::MAX });
-    assert_eq!(stall % 2, 0);
-    network.run_for(200);
+    for node in 0..3 {
+        stall(&mut network, node, JobKind::Remove, NOTICED_BY_REPLICAS);
+    }
+    for _ in 0..20 {
+        assert!(matches!(network.call(0, append(b'a')), Answer::Written(_)));
+        network.run_for(150);
+        assert!((1..3).all(|node| network.files(node).keys().eq(network.files(0).keys())));
+    }
+}
+
+/// Stalls the jobs of a kind for ever, by a request whose number has this remainder.
+fn stall(network: &mut Network, node: u16, job: JobKind, remainder: u64) {
+    loop {
+        let id = network.begin(0, append(b'a'));
+        network.finish(id);
+        if (id + 1) % 4 == remainder {
+            network.begin(node, Action::Stall { job, millis: u16::MAX });
+            return;
+        }
+    }
+}
+
+fn leave_out_and_repair(remainder: u64) {
+    let mut network = Network::new(None);
+    stall(&mut network, 2, JobKind::Write, remainder);
+    network.run_for(2000);
     assert!(matches!(network.call(0, append(b'b')), Answer::Written(_)));
     for _ in 0..5 {
         let append = network.begin(0, append(b'c'));

@@ -14,6 +14,7 @@ use node::health::Problem;
 use node::{Config, DiskFiles, Handle};
 
 use super::disk::{Disk, FORMAT, replica_files};
+use super::sync_times::SyncTimes;
 use super::{Process, lock, report};
 
 /// The time after which a disk that does not answer a probe counts as failed. The kernel gives a
@@ -57,6 +58,7 @@ impl Disks {
         config: &Config,
         directories: &[PathBuf],
         reserve: u64,
+        sync_times: &mut SyncTimes,
     ) -> Disks {
         let data = config.data.canonicalize().ok();
         let is_data =
@@ -66,7 +68,7 @@ impl Disks {
         let takes_replicas = [!named.is_empty()].into_iter().chain(others);
         let array = Arc::new(Mutex::new(DiskArray::new(takes_replicas, reserve)));
         let all = [&config.data].into_iter().chain(directories);
-        let files = Vec::from_iter(all.map(|directory| replica_files(directory, config)));
+        let files = Vec::from_iter(all.map(|it| sync_times.add(replica_files(it, config))));
         let start = |files| {
             let array = array.clone();
             Disk::start(node, files, move |id, result| lock(&array).finish(id, result))

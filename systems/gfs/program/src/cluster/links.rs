@@ -21,8 +21,9 @@ use node::peers::{Channel, Question};
 use node::{Config, Detours, Handle, Url};
 use served::{Peer, Peers};
 use spans::Context;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 
+use super::relay_budget::RelayBudget;
 use super::{Process, lock, report};
 
 /// The beginning of the question that opens a link. It ends with the version of the frames.
@@ -31,9 +32,6 @@ pub const GREETING: &[u8] = b"gfs bytes 1";
 /// The number of messages that wait for one link. Further ones are dropped, and their attempts are
 /// repeated. They share their bytes with the tasks and the buffer that limit them.
 const QUEUE: usize = 4096;
-
-/// The bytes that wait here on their way between other nodes. No task and no buffer limits those.
-const MAX_RELAYED_BYTES: usize = 128 << 20;
 
 /// The number of links from other nodes: one thread for each that has sent bytes in the last 10 s.
 const MAX_INBOUND: usize = 1024;
@@ -62,19 +60,7 @@ pub struct Links {
     config: Config,
     outbound: Mutex<HashMap<NodeId, Outbound>>,
     inbound: Arc<Semaphore>,
-    relayed: Arc<Semaphore>,
-}
-
-/// Bytes that hold their share of [`MAX_RELAYED_BYTES`] until they are dropped.
-struct Relayed {
-    data: Bytes,
-    _share: OwnedSemaphorePermit,
-}
-
-impl AsRef<[u8]> for Relayed {
-    fn as_ref(&self) -> &[u8] {
-        &self.data
-    }
+    relayed: RelayBudget,
 }
 
 /// The way to one other node.
@@ -93,7 +79,7 @@ impl Links {
             config: config.clone(),
             outbound: Mutex::default(),
             inbound: Semaphore::new(MAX_INBOUND).into(),
-            relayed: Semaphore::new(MAX_RELAYED_BYTES).into(),
+            relayed: RelayBudget::default(),
         }
     }
 
@@ -109,9 +95,8 @@ impl Links {
 
     pub fn send(&self, to: NodeId, mut bulk: Bulk) {
         if let Purpose::Relayed(Leg::From(_), _) = bulk.purpose {
-            let share = self.relayed.clone().try_acquire_many_owned(bulk.data.len() as u32);
-            let Ok(_share) = share else { return };
-            bulk.data = Bytes::from_owner(Relayed { data: bulk.data, _share });
+            let Some(data) = self.relayed.admit(to, bulk.data) else { return };
+            bulk.data = data;
         }
         let mut outbound = lock(&self.outbound);
         let Some((urls, queue)) = outbound.get_mut(&to) else { return };

@@ -6,8 +6,10 @@ mod hints;
 mod inodes;
 mod links;
 mod reader;
+mod relay_budget;
 mod removals;
 mod room;
+mod sync_times;
 mod uncached;
 mod upgrade;
 mod writer;
@@ -43,6 +45,7 @@ pub use hints::FileState;
 pub use links::GREETING;
 use links::Links;
 pub use reader::Reader;
+use sync_times::SyncTimes;
 pub use uncached::allocate_buffers;
 pub use upgrade::FORMAT_GATE;
 pub use writer::Writer;
@@ -100,14 +103,17 @@ impl FileSystem {
         reserve: u64,
     ) -> FileSystem {
         let mut array = None;
+        let mut sync_times = SyncTimes::default();
         let run: Box<dyn Fn(JobId, Job) + Send + Sync> = if disks.is_empty() {
-            let disk = Disk::start(&node, &replica_files(&config.data, config), |_, _| true);
+            let files = sync_times.add(replica_files(&config.data, config));
+            let disk = Disk::start(&node, &files, |_, _| true);
             Box::new(move |id, job| disk.run(id, job))
         } else {
-            let disks = Disks::start(&node, config, disks, reserve);
+            let disks = Disks::start(&node, config, disks, reserve, &mut sync_times);
             array = Some(disks.array());
             Box::new(move |id, job| disks.run(id, job))
         };
+        let verdict = sync_times.start(&node, array.clone());
         let links = Arc::new(Links::new(&node, config));
         let tasks = Arc::<Mutex<Tasks>>::default();
         let (own_links, own_tasks) = (links.clone(), tasks.clone());
@@ -117,6 +123,7 @@ impl FileSystem {
             Reply::Send(to, bulk) => own_links.send(to, bulk),
             Reply::Peers(peers) => own_links.follow(&peers),
             Reply::Done(ticket, result) => finish(&own_tasks, ticket, result),
+            Reply::SlowDisk(is_slow) => verdict.set(is_slow),
             Reply::Master(_) | Reply::Accepted => {}
         });
         let (writes, reads) =

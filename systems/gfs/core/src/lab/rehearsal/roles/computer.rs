@@ -277,7 +277,7 @@ impl Computer {
                 Call::Start(ticket, task) => {
                     self.step(log, |roles, cx| roles.agent.start(ticket, task, cx));
                 }
-                Call::Finished(..) | Call::Received(..) | Call::SlowDisk(_) => {
+                Call::Finished(..) | Call::Received(..) | Call::SlowDisk(_) | Call::SyncTime(_) => {
                     unreachable!("No gateway reports that.")
                 }
             }
@@ -319,7 +319,7 @@ impl Computer {
                         &log.state(self.applied).metadata,
                     );
                 }
-                Effect::Warn(..) => {}
+                Effect::Warn(..) | Effect::SlowDisk(_) => {}
             }
         }
         self.serve_gateway(log);
