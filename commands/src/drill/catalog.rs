@@ -42,6 +42,8 @@ pub enum Procedure {
     SlowProcessor,
     /// Let all nodes run out of file descriptors, and then fail their syncs, for a while
     PassingErrors,
+    /// Let all reads of data files fail for a while; no value may be wrong, absent or lost
+    FailingReads,
     /// Run mixed load and faults for --soak-seconds; memory, disk and descriptors must stay level
     Soak,
 }
@@ -52,7 +54,14 @@ impl Procedure {
         use Procedure::*;
         matches!(
             self,
-            Handover | CutLink | SlowDisk | NarrowLink | SlowProcessor | PassingErrors | Soak
+            Handover
+                | CutLink
+                | SlowDisk
+                | NarrowLink
+                | SlowProcessor
+                | PassingErrors
+                | FailingReads
+                | Soak
         )
     }
 }

@@ -31,7 +31,12 @@ pub fn exemption(procedure: Procedure, runbook: &dyn Runbook) -> Option<&'static
         Procedure::CutLink | Procedure::SlowDisk if !design.has_quorums() => {
             Some("a write waits for no other node")
         }
-        Procedure::NarrowLink | Procedure::Soak if runbook.slots().is_none() => {
+        Procedure::FailingReads if runbook.uncached_flags().is_none() => {
+            Some("the drill knows no data files from which it serves")
+        }
+        Procedure::NarrowLink | Procedure::FailingReads | Procedure::Soak
+            if runbook.slots().is_none() =>
+        {
             Some("the drill has no client for its large values")
         }
         _ => None,

@@ -64,6 +64,7 @@ pub fn perform(
         Procedure::NarrowLink => shortages::narrow_link(cluster),
         Procedure::SlowProcessor => shortages::slow_processor(cluster),
         Procedure::PassingErrors => shortages::passing_errors(cluster),
+        Procedure::FailingReads => shortages::failing_reads(cluster),
         Procedure::Soak => soak::perform(cluster, soak_flags),
     }?;
     cluster.finish()

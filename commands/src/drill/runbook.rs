@@ -29,6 +29,11 @@ pub trait Runbook {
         None
     }
 
+    /// Returns the flags with which a node reads large values from its files, if it can.
+    fn uncached_flags(&self) -> Option<&'static [&'static str]> {
+        None
+    }
+
     /// Returns why a procedure does not apply to the system, if it does not.
     fn exemption(&self, _procedure: Procedure) -> Option<&'static str> {
         None

@@ -12,7 +12,7 @@ use super::cluster::{Cluster, FOUNDERS, Step, at_gate, others};
 use super::links::{Bottleneck, Condition};
 use super::records::{RecordError, block_on};
 use super::shell::POLL_INTERVAL;
-use super::slots::draw_value;
+use super::slots::{SlotClient, draw_value};
 
 /// The bytes a second of a narrow link: 16 Mbit/s.
 const BANDWIDTH: u64 = 2_000_000;
@@ -31,6 +31,11 @@ const THROTTLED: Duration = Duration::from_millis(90);
 
 /// The time for which an error lasts: several election timeouts and checkpoints.
 const ERROR_TIME: Duration = Duration::from_secs(8);
+
+/// The number of files that each founder may open, unless it has no limit.
+type FileLimits = [Option<u64>; FOUNDERS.len()];
+
+const NO_FILES: FileLimits = [Some(0); FOUNDERS.len()];
 
 pub fn narrow_link(cluster: &mut Cluster<'_>) -> Step {
     let [first, _, late] = FOUNDERS;
@@ -94,23 +99,14 @@ pub fn slow_processor(cluster: &mut Cluster<'_>) -> Step {
 
 pub fn passing_errors(cluster: &mut Cluster<'_>) -> Step {
     cluster.shell.note("no node can open a file or a socket");
-    let set_limit = |cluster: &Cluster<'_>, node, limit| {
-        let earlier = cluster.job(node).limit_files(limit);
-        earlier.map_err(|why| format!("cannot limit the files of {node}: {why}"))
-    };
-    let mut limits = Vec::new();
-    for node in FOUNDERS {
-        limits.push(set_limit(cluster, node, Some(0))?);
-    }
+    let limits = limit_files(cluster, NO_FILES)?;
     endure_errors(cluster);
     // A scrape that fails raises the alert `SynodDown`.
     if cluster.scrape(FOUNDERS[0]).is_ok() {
         return Err("the limit of open files has had no effect".into());
     }
     cluster.shell.note("they can again");
-    for (node, limit) in FOUNDERS.into_iter().zip(limits) {
-        set_limit(cluster, node, limit)?;
-    }
+    limit_files(cluster, limits)?;
     await_recovery(cluster)?;
     cluster.check()?;
 
@@ -127,6 +123,62 @@ pub fn passing_errors(cluster: &mut Cluster<'_>) -> Step {
         cluster.gate(node)?.set_disk(DiskState::Healthy).map_err(at_gate)?;
     }
     await_recovery(cluster)
+}
+
+/// A node opens a data file for each read, and treats `EMFILE` there as it treats `EIO`.
+pub fn failing_reads(cluster: &mut Cluster<'_>) -> Step {
+    let [first, reader, _] = FOUNDERS;
+    let flags = cluster.runbook.uncached_flags().expect("A system without files is exempt.");
+    for node in FOUNDERS {
+        cluster.stop(node)?;
+        cluster.launch(node, flags)?;
+        cluster.await_ready()?;
+    }
+    cluster.await_writes()?;
+    write_values(cluster, first)?;
+
+    let mut limits = NO_FILES;
+    let failures = block_on(async {
+        let connected = cluster.slots().connect(cluster.machine(reader).clients()).await;
+        let client = connected.map_err(|why| format!("{reader} takes no client: {why}"))?;
+        cluster.shell.note("no node can open a data file");
+        limits = limit_files(cluster, NO_FILES)?;
+        count_failed_reads(client).await
+    })?;
+    if failures == 0 {
+        return Err(format!("{reader} has served all values without a file"));
+    }
+    // Repairs, merges and the scrub meet the errors too.
+    endure_errors(cluster);
+    cluster.shell.note(format_args!("{failures} reads have failed, and files open again"));
+    limit_files(cluster, limits)?;
+    await_recovery(cluster)?;
+    FOUNDERS.into_iter().try_for_each(|node| check_values(cluster, node))
+}
+
+/// Reads the values until the time of an error is over, or the connection is useless.
+async fn count_failed_reads(mut client: SlotClient) -> Step<u64> {
+    let began = Instant::now();
+    let mut failures = 0;
+    for slot in (0..VALUES).take_while(|_| began.elapsed() < ERROR_TIME) {
+        match client.get(slot).await {
+            Ok(found) if found == Some(value(slot)) => {}
+            Ok(_) => return Err(format!("slot {slot} has lost its value while reads fail")),
+            Err(RecordError::Refused(_)) => failures += 1,
+            Err(RecordError::Unanswered(_)) => return Ok(failures + 1),
+            Err(why @ RecordError::Invalid(_)) => return Err(format!("slot {slot}: {why}")),
+        }
+    }
+    Ok(failures)
+}
+
+/// Sets the limits of open files, and returns the earlier ones.
+fn limit_files(cluster: &Cluster<'_>, mut limits: FileLimits) -> Step<FileLimits> {
+    for (node, limit) in FOUNDERS.into_iter().zip(&mut limits) {
+        let earlier = cluster.job(node).limit_files(*limit);
+        *limit = earlier.map_err(|why| format!("cannot limit the files of {node}: {why}"))?;
+    }
+    Ok(limits)
 }
 
 /// Lets all clients write without pauses while an error lasts. A node may exit meanwhile.

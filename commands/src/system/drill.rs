@@ -79,6 +79,10 @@ impl Runbook for SystemRunbook<'_> {
         self.profile.slots
     }
 
+    fn uncached_flags(&self) -> Option<&'static [&'static str]> {
+        self.profile.uncached_flags
+    }
+
     fn exemption(&self, procedure: Procedure) -> Option<&'static str> {
         match self.profile.exemptions.iter().find(|(exempt, _)| *exempt == procedure) {
             Some((_, why)) => Some(why),

@@ -14,6 +14,7 @@ use crate::drill::{Connector, Procedure, RecordError, Records, SlotConnector, Sl
 pub struct DrillProfile {
     pub(super) connector: Connector,
     pub(super) slots: Option<SlotConnector>,
+    pub(super) uncached_flags: Option<&'static [&'static str]>,
     pub(super) exemptions: Vec<(Procedure, &'static str)>,
     pub(super) backup: Option<BackupFlags>,
     pub(super) secret_flag: Option<&'static str>,
@@ -43,6 +44,7 @@ impl DrillProfile {
         DrillProfile {
             connector: Connector::of::<R>(),
             slots: None,
+            uncached_flags: None,
             exemptions: Vec::new(),
             backup: None,
             secret_flag: None,
@@ -57,6 +59,11 @@ impl DrillProfile {
     /// Names its client for large values.
     pub fn with_slots<S: Slots>(self) -> DrillProfile {
         DrillProfile { slots: Some(SlotConnector::of::<S>()), ..self }
+    }
+
+    /// Names the flags of `serve` with which it reads large values from its data files.
+    pub fn with_data_files(self, uncached_flags: &'static [&'static str]) -> DrillProfile {
+        DrillProfile { uncached_flags: Some(uncached_flags), ..self }
     }
 
     /// Names the flags with which `backup` and `restore` take a client address, in every release.
