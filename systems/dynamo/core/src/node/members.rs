@@ -22,6 +22,7 @@ use replica::joiner::has_same_founder;
 use served::{Exit, Output, Peers};
 
 use super::clock::ClockReading;
+use super::deafness::Complaints;
 use super::message::{Message, Timer};
 use super::slowness::Announcement;
 use super::{Node, Settings, micros};
@@ -53,6 +54,8 @@ pub(super) struct Peer {
     /// Its latest announcement about a slow disk.
     pub announcement: Option<Announcement>,
     pub is_reachable: bool,
+    /// Its recent complaints that it does not hear this node.
+    pub complaints: Option<Complaints>,
     /// The view of its last heartbeat.
     pub view: Option<u64>,
     pub clock: Option<ClockReading>,
@@ -336,12 +339,13 @@ impl Node {
     }
 
     /// Lets requests go other ways as soon as a node is lost or found.
-    fn follow_reachability(&mut self, out: &mut Out<Self>) {
+    pub(super) fn follow_reachability(&mut self, out: &mut Out<Self>) {
         let mut changed = Vec::new();
         for (node, peer) in &mut self.peers {
             let is_reachable = peer.boot.is_some()
                 && self.connected.as_ref().is_none_or(|all| all.contains(node))
-                && self.accrual.status(*node) == Some(Status::Alive);
+                && self.accrual.status(*node) == Some(Status::Alive)
+                && !peer.complaints.is_some_and(Complaints::show_deafness);
             if core::mem::replace(&mut peer.is_reachable, is_reachable) != is_reachable {
                 changed.push((*node, is_reachable));
             }

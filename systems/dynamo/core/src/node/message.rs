@@ -98,6 +98,8 @@ pub enum Message {
     Stance(Stance),
     /// The answer to the stance that it coordinates.
     Understood,
+    /// The sender misses the receiver's heartbeats.
+    Unheard,
 }
 
 /// One attempt to have a request executed.
@@ -211,6 +213,7 @@ impl Display for Message {
             Message::Stopping { .. } => f.write_str("Stopping"),
             Message::Released { .. } => f.write_str("Released"),
             Message::Stance(stance) => write!(f, "{stance:?}"),
+            Message::Unheard => f.write_str("Unheard"),
             Message::Understood => f.write_str("Understood"),
             Message::Continue(_) => f.write_str("Continue"),
             Message::Survey { .. } => f.write_str("Survey"),

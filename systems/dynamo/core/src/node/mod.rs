@@ -31,6 +31,7 @@ mod anti_entropy;
 mod checks;
 mod clock;
 mod coordinator;
+mod deafness;
 mod eviction;
 mod execution;
 mod fences;

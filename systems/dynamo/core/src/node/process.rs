@@ -95,6 +95,7 @@ impl Process for Node {
                 self.tick_copies(out);
                 self.tick_clock(out);
                 self.tick_faults(out);
+                self.tick_deafness(out);
                 self.tick_rivals();
                 self.tick_pace(out);
                 self.tick_replicas();
@@ -193,6 +194,7 @@ impl Node {
             Message::Stopping { boot } => self.note_stop(from, boot),
             Message::Released { boot } => self.note_release(from, boot),
             Message::Stance(stance) => self.note_stance(from, stance, out),
+            Message::Unheard => self.note_complaint(from, out),
             Message::Understood => self.pace.note_understanding(from),
         }
     }

@@ -1,10 +1,10 @@
-//! Heartbeats wait behind a long message.
+//! Links that hold heartbeats up behind a long message, or that work in one direction only.
 
 use dynamo::node::Settings;
 use model::NodeId;
 use served::Served;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, USUAL};
 
 fn suspected(cluster: &Cluster, node: NodeId) -> i64 {
     let report = cluster.node(node).report();
@@ -24,4 +24,19 @@ fn a_peer_is_suspected_only_when_the_parts_of_its_message_stop() {
     }
     cluster.run(3000);
     assert_eq!(suspected(&cluster, receiver), 1);
+}
+
+#[test]
+fn a_coordinator_that_hears_nothing_is_left_out_until_it_does() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let nodes = cluster.preference("k");
+    cluster.run(1000);
+    cluster.side = vec![nodes[0]];
+    cluster.is_side_heard = true;
+    cluster.run(2000);
+    assert_eq!(cluster.ask(nodes[1], USUAL, "incr k"), "1");
+    assert_eq!(suspected(&cluster, nodes[1]), 1);
+    cluster.side.clear();
+    cluster.run(1000);
+    assert_eq!(suspected(&cluster, nodes[1]), 0);
 }
