@@ -13,7 +13,8 @@ pub fn encode(snapshot: Snapshot, node: &dyn AnyNode) -> String {
     let mut metrics = Metrics::new(&snapshot.system);
     metrics.probes(is_ready, snapshot.illness(status.health()).is_none());
     metrics.members(snapshot.members.len(), connected);
-    node.add_metrics(&mut metrics, snapshot.leader == Some(snapshot.node));
+    // An event loop that hangs cannot learn of its successor.
+    node.add_metrics(&mut metrics, snapshot.is_live && snapshot.leader == Some(snapshot.node));
     let sent = status.traffic.sent_messages();
     metrics.counter("peer_sent_messages", "The messages sent to all members.", sent);
     for Gauge { name, help, value } in &snapshot.gauges {
