@@ -82,6 +82,9 @@ impl Dialer<'_> {
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(self.timeout))?;
         socket.set_write_timeout(Some(self.timeout))?;
+        // A write succeeds while the socket's buffer has room, even if nothing arrives.
+        #[cfg(target_os = "linux")]
+        socket2::SockRef::from(&socket).set_tcp_user_timeout(Some(self.timeout))?;
         Ok(socket)
     }
 }

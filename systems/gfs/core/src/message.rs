@@ -76,6 +76,8 @@ pub enum ToMaster {
     AwaitRepairs(Attempt),
     /// A chunkserver's disk is much slower than most others.
     SlowDisk,
+    /// The sender's bytes have not got through to this node for seconds, although its messages do.
+    LinkStalled(NodeId),
 }
 
 /// A message to a chunkserver.
@@ -450,6 +452,7 @@ impl Display for ToMaster {
             ToMaster::Heartbeat(_) => f.write_str("Heartbeat"),
             ToMaster::CanUpgrade => f.write_str("CanUpgrade"),
             ToMaster::CanUpgradeTo4 => f.write_str("CanUpgradeTo4"),
+            ToMaster::LinkStalled(to) => write!(f, "LinkStalled to {to}"),
             ToMaster::SlowDisk => f.write_str("SlowDisk"),
             ToMaster::HasReserve => f.write_str("HasReserve"),
             ToMaster::Inventory { replicas, .. } => {

@@ -71,6 +71,7 @@ impl Protocol for Server {
         arrival!("a deposed primary refuses", Agent(_, ToAgent::Refused(Refusal::Stale))),
         arrival!("a secondary ends a lease", Chunkserver(ToChunkserver::Applied(.., Err(_)))),
         arrival!("disks are compared", Chunkserver(ToChunkserver::SyncTime(_))),
+        arrival!("a link has stalled", Master(ToMaster::LinkStalled(_))),
         arrival!("a disk is slow", Master(ToMaster::SlowDisk)),
         Mark {
             name: "a job is half done",

@@ -37,7 +37,7 @@ pub struct Server {
     pub(super) phase: Phase,
     numbers: Numbers,
     /// The peers that its node lists.
-    listed: Vec<NodeId>,
+    pub(super) listed: Vec<NodeId>,
     /// The former members, whose connections it refuses.
     removed: Vec<NodeId>,
     /// Whether its disk may damage replicas.

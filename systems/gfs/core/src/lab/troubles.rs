@@ -35,6 +35,13 @@ impl Server {
         match (action, id % 4) {
             (Action::Stall { .. }, 0 | 2) => self.report(Call::SlowDisk(true), out),
             (Action::Stall { .. }, 3) => self.report(Call::SyncTime(Some(STALLED_SYNC)), out),
+            // A link can also be reported that works again.
+            (Action::Delay { .. }, 0) => {
+                let peers = self.listed.iter().copied().filter(|peer| *peer != self.id());
+                if let Some(peer) = peers.max() {
+                    self.report(Call::LinkStalled(peer), out);
+                }
+            }
             _ => {}
         }
         true

@@ -11,6 +11,7 @@ mod leases;
 mod placement;
 mod removals;
 mod servers;
+mod stalled_links;
 mod versions;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -25,6 +26,7 @@ use crate::settings::Ticks;
 use audits::Audits;
 use healing::{Healing, Repair};
 use servers::{Room, Server};
+use stalled_links::{Link, StalledLinks};
 use versions::Offer;
 
 /// The master of one epoch.
@@ -45,6 +47,7 @@ pub(crate) struct Master {
     waiting: BTreeMap<ChunkId, BTreeMap<Attempt, (LeaseRequest, Room)>>,
     healing: Healing,
     audits: Audits,
+    stalled_links: StalledLinks,
     /// The number of replicas that it has placed.
     placed: u64,
 }
@@ -63,6 +66,7 @@ impl Master {
 
     pub fn tick(&mut self, cx: &mut Context<'_>) {
         self.follow_members(cx);
+        self.shun_stalled_node(cx);
         self.watch_offers(cx);
         self.watch_copies(cx);
         self.watch_audits(cx);
@@ -78,6 +82,7 @@ impl Master {
             ToMaster::Heartbeat(heartbeat) => self.note_heartbeat(from, heartbeat, cx),
             ToMaster::HasReserve => self.note_reserve(from, cx),
             ToMaster::SlowDisk => self.note_slow_disk(from, cx),
+            ToMaster::LinkStalled(to) => self.note_stalled_link(Link { from, to }, cx),
             ToMaster::CanUpgrade => {}
             ToMaster::CanUpgradeTo4 => self.note_upgradable(from, cx),
             ToMaster::Inventory { boot, from: first, next, replicas } => {

@@ -53,7 +53,8 @@ impl Roles {
         match call {
             Call::Start(ticket, task) => self.note_cause(|| Cause::Task(*ticket, task.clone())),
             Call::Finished(job, result) => self.note_cause(|| Cause::Job(*job, result.clone())),
-            Call::Master(_) | Call::Received(..) | Call::SlowDisk(_) | Call::SyncTime(_) => {}
+            Call::Master(_) | Call::Received(..) => {}
+            Call::SlowDisk(_) | Call::SyncTime(_) | Call::LinkStalled(_) => {}
         }
     }
 

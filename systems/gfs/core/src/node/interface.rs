@@ -33,6 +33,8 @@ pub enum Call {
     SlowDisk(bool),
     /// The recent median of the syncs on the slowest disk with replicas, unless all are idle.
     SyncTime(Option<Duration>),
+    /// Bytes have not got through to this node for seconds.
+    LinkStalled(NodeId),
 }
 
 /// A reply to a call, or a notice.
@@ -115,6 +117,7 @@ impl Display for Call {
             Call::SlowDisk(true) => f.write_str("the disk is slow"),
             Call::SlowDisk(false) => f.write_str("the disk is fast"),
             Call::SyncTime(Some(time)) => write!(f, "a sync takes {time:?}"),
+            Call::LinkStalled(to) => write!(f, "the link to {to} has stalled"),
             Call::SyncTime(None) => f.write_str("the disks are idle"),
         }
     }

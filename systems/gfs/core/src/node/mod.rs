@@ -238,6 +238,7 @@ impl<O: Order<Command = Ordered>> Node<O> {
             Call::Received(from, _) if self.is_stranger(from) => {}
             Call::Received(from, bulk) => self.take_bulk(from, bulk, out),
             Call::SlowDisk(is_slow) => self.roles.chunkserver.speed.is_log_slow = is_slow,
+            Call::LinkStalled(to) => self.report_stalled_link(to, out),
             Call::SyncTime(time) => self.roles.chunkserver.speed.sync_time = time,
         }
         out.indicate(Output::Reply { id, reply: Reply::Accepted });

@@ -17,7 +17,7 @@ use model::{NodeId, Out};
 use replica::workers::is_worker;
 
 use super::{Node, Ordered, Outgoing};
-use crate::message::{Bulk, Cargo, Leg, Purpose};
+use crate::message::{Bulk, Cargo, Leg, Purpose, ToMaster};
 use crate::settings::Ticks;
 
 /// The peers other than the leader to which a node has recently sent messages about chunks.
@@ -53,6 +53,13 @@ impl<O: Order<Command = Ordered>> Node<O> {
     /// Notes a direct message from a peer.
     pub(super) fn hear(&mut self, from: NodeId) {
         self.routes.entry(from).and_modify(|route| route.silent_since = None);
+    }
+
+    /// Tells the master of a link that carries no bytes, unless it is cut and has a detour.
+    pub(super) fn report_stalled_link(&mut self, to: NodeId, out: &mut Out<Self>) {
+        if self.routes.get(&to).is_none_or(|route| !route.has_detour) {
+            self.with_roles(out, |_, cx| cx.tell_master(ToMaster::LinkStalled(to)));
+        }
     }
 
     /// Probes the peers that are silent or have a detour.

@@ -1,8 +1,13 @@
 //! A cut link between two chunkservers, and a slow disk.
 
-use gfs::lab::{Action, Answer, Change, JobKind};
+use gfs::lab::{Action, Answer, Change, JobKind, Server};
+use gfs::message::{self, ToMaster};
+use gfs::node;
+use model::{NodeId, Process};
 
 use crate::network::Network;
+
+type Message = <Server as Process>::Message;
 
 /// The remainders by four of a stall's number that decide how its node notices it.
 const NOTICED_BY_LOG: u64 = 2;
@@ -82,5 +87,25 @@ fn leave_out_and_repair(remainder: u64) {
     }
     assert_ne!(network.files(2).keys().next(), network.files(0).keys().next());
     network.run_until(|network| network.files(2).keys().eq(network.files(0).keys()));
+    assert_eq!(network.violation, None);
+}
+
+#[test]
+fn appends_leave_out_the_node_whose_links_carry_no_bytes() {
+    let mut network = Network::new(None);
+    network.holds = |packet| packet.contains("n0 Push") || packet.starts_with("n0>n1 Push");
+    // The master's own report blames a healthy node, and is outvoted.
+    for (from, to) in [(0, 1), (1, 0), (2, 0)] {
+        let report = message::Message::Master(ToMaster::LinkStalled(NodeId(to)));
+        network.forge(from, 0, Message::Node(node::Message::Chunks(report)));
+    }
+    for node in [1, 2] {
+        let append = network.begin(node, append(b'a'));
+        network.run_for(300);
+        assert!(matches!(network.finish(append), Answer::Written(_)));
+    }
+    assert_eq!([0, 1, 2].map(|node| network.files(node).len()), [0, 1, 1]);
+    network.release();
+    network.run_until(|network| network.files(0).keys().eq(network.files(1).keys()));
     assert_eq!(network.violation, None);
 }

@@ -18,7 +18,7 @@ use gfs::message::{Bulk, Leg, Purpose};
 use gfs::node::Call;
 use model::NodeId;
 use node::peers::{Channel, Question};
-use node::{Config, Detours, Handle, Url};
+use node::{Config, Handle, Url};
 use served::{Peer, Peers};
 use spans::Context;
 use tokio::sync::Semaphore;
@@ -65,10 +65,10 @@ pub struct Links {
 
 /// The way to one other node.
 struct Link {
+    node: Handle<Process>,
     config: Config,
     to: NodeId,
     urls: Vec<String>,
-    detours: Arc<Detours>,
     channel: Option<Box<dyn Channel>>,
 }
 
@@ -102,8 +102,8 @@ impl Links {
         let Some((urls, queue)) = outbound.get_mut(&to) else { return };
         let queue = queue.get_or_insert_with(|| {
             let (config, (sender, queue)) = (self.config.clone(), mpsc::sync_channel(QUEUE));
-            let detours = self.node.detours().clone();
-            let link = Link { config, to, urls: urls.clone(), detours, channel: None };
+            let link =
+                Link { node: self.node.clone(), config, to, urls: urls.clone(), channel: None };
             thread::spawn(move || link.run(&queue));
             sender
         });
@@ -158,14 +158,24 @@ impl Link {
 
     /// Returns whether the link has taken a frame.
     fn write(&mut self, bulk: Option<&Piece>) -> bool {
-        self.channel.take_if(|channel| write_frame(channel, bulk).is_err());
-        self.channel.is_some()
+        let Some(channel) = &mut self.channel else { return false };
+        let Err(error) = write_frame(channel, bulk) else { return true };
+        self.channel = None;
+        if matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock) {
+            let to = self.to;
+            tracing::warn!(
+                event = "link",
+                "bytes of files do not reach {to}: if it runs, check the MTU"
+            );
+            report(&self.node, &Call::LinkStalled(to));
+        }
+        false
     }
 
     fn connect(&self) -> Option<Box<dyn Channel>> {
         let Config { cluster, me, engine, tls, peer_access, routes, .. } = &self.config;
         let question = postcard::to_extend(&(cluster, me, self.to), GREETING.to_vec()).ok()?;
-        self.detours.of(self.to).iter().chain(&self.urls).find_map(|url| {
+        self.node.detours().of(self.to).iter().chain(&self.urls).find_map(|url| {
             let address = url.parse::<Url>().ok()?.address()?.clone();
             let address = routes.get(&address.to_string()).map_or(address, |it| (*it).into());
             peer_access.open_channel(&address, tls.as_deref(), *engine, &question, TIMEOUT).ok()

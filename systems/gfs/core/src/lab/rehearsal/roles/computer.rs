@@ -277,7 +277,11 @@ impl Computer {
                 Call::Start(ticket, task) => {
                     self.step(log, |roles, cx| roles.agent.start(ticket, task, cx));
                 }
-                Call::Finished(..) | Call::Received(..) | Call::SlowDisk(_) | Call::SyncTime(_) => {
+                Call::Finished(..)
+                | Call::Received(..)
+                | Call::SlowDisk(_)
+                | Call::SyncTime(_)
+                | Call::LinkStalled(_) => {
                     unreachable!("No gateway reports that.")
                 }
             }
