@@ -5,6 +5,7 @@
 //! keeps its order, so older writes precede the answer. An origin that still waits retries.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use model::{NodeId, Out};
 
@@ -13,6 +14,12 @@ use super::{Mutant, Node};
 
 /// The deviations by which a step is late after a pause. Others suspect a node after about six.
 const PAUSE_JITTERS: u32 = 5;
+
+/// The ticks after which a heartbeat is overdue.
+const OVERDUE_TICKS: u32 = 2;
+
+/// The ticks for which a write may wait behind a long message: half of what its origin waits.
+const DOUBT_TICKS: u32 = 25;
 
 impl Node {
     /// Begins a step. After a pause, the node acts as if it had been cut off.
@@ -29,6 +36,21 @@ impl Node {
                 self.doubt_writes_of(node);
                 self.restart_exchange(node, out);
             }
+        }
+    }
+
+    /// Postpones the suspicion of a peer whose heartbeats wait behind a long message. A suspicion
+    /// would drop the question that this message answers, again and again. The peer's writes wait
+    /// there too, so after a while they are as doubtful as those from before a partition.
+    pub(super) fn await_long_message(&mut self, from: NodeId, out: &mut Out<Self>) {
+        let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.is_reachable) else { return };
+        let silence = peer.clock.map_or(Duration::ZERO, |it| it.age(out.now()));
+        if silence > DOUBT_TICKS * self.settings.tick {
+            peer.needs_survey = true;
+            self.doubt_writes_of(from);
+        }
+        if silence > OVERDUE_TICKS * self.settings.tick {
+            self.with_accrual(out, |accrual, out| accrual.watch(from, out));
         }
     }
 

@@ -96,10 +96,8 @@ impl Served for Node {
     }
 
     fn note_partial_message(&mut self, from: NodeId, out: &mut Out<Node>) {
-        // A suspicion would drop the question that this message may answer, again and again.
-        if self.peers.get(&from).is_some_and(|peer| peer.is_reachable) {
-            self.with_accrual(out, |accrual, out| accrual.watch(from, out));
-        }
+        self.begin_step(out);
+        self.await_long_message(from, out);
     }
 }
 

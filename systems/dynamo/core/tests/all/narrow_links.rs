@@ -1,7 +1,7 @@
 //! Links that hold heartbeats up behind a long message, or that work in one direction only.
 
-use dynamo::node::Settings;
-use model::NodeId;
+use dynamo::node::{Message, Settings};
+use model::{NodeId, Process};
 use served::Served;
 
 use crate::cluster::{Cluster, USUAL};
@@ -39,4 +39,25 @@ fn a_coordinator_that_hears_nothing_is_left_out_until_it_does() {
     cluster.side.clear();
     cluster.run(1000);
     assert_eq!(suspected(&cluster, nodes[1]), 0);
+}
+
+#[test]
+fn a_write_that_has_waited_behind_a_long_message_does_not_overtake_a_later_one() {
+    let mut cluster = Cluster::new(3, Settings::default(), None);
+    let [coordinator, origin, other] = cluster.preference("k")[..3] else { panic!() };
+    cluster.run(1000);
+    cluster.lost_direction = Some([origin, coordinator]);
+    cluster.send(origin, USUAL, "set k early");
+    cluster.run(10);
+    let early = cluster.sent.iter().rfind(|it| matches!(it, Message::Forward(_))).cloned().unwrap();
+    for _ in 0..70 {
+        cluster.step(coordinator, |node, out| node.note_partial_message(origin, out));
+        cluster.run(100);
+    }
+    assert_eq!(cluster.ask(other, USUAL, "set k late"), "OK");
+    cluster.step(coordinator, |node, out| node.message(origin, early, out));
+    cluster.lost_direction = None;
+    cluster.run(1000);
+    assert_eq!(cluster.ask(other, USUAL, "get k").trim_matches('"'), "late");
+    assert_eq!(cluster.ask(origin, USUAL, "set k again"), "OK");
 }
