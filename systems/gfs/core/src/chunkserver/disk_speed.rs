@@ -37,6 +37,8 @@ pub(crate) struct DiskSpeed {
     partners: BTreeMap<NodeId, Option<Duration>>,
     /// The tick since which most answers have been much faster.
     slower_since: Option<Ticks>,
+    /// The tick until which the last verdict holds. A disk may be fast only because it is spared.
+    slow_until: Ticks,
     are_replicas_slow: bool,
 }
 
@@ -62,7 +64,10 @@ impl DiskSpeed {
 
         self.slower_since = self.is_slower().then(|| self.slower_since.unwrap_or(cx.now));
         let patience = PATIENCE * cx.settings.suspicion;
-        let is_slow = self.slower_since.is_some_and(|since| cx.now >= since + patience);
+        if self.slower_since.is_some_and(|since| cx.now >= since + patience) {
+            self.slow_until = cx.now + 2 * cx.settings.step;
+        }
+        let is_slow = cx.now < self.slow_until;
         if is_slow != self.are_replicas_slow {
             self.are_replicas_slow = is_slow;
             cx.emit(Effect::SlowDisk(is_slow));

@@ -70,6 +70,8 @@ use numbers::Numbers;
 pub use regions::Regions;
 use server::Phase;
 pub use server::Server;
+#[doc(hidden)]
+pub use troubles::{NOTICED_BY_LOG, NOTICED_BY_REPLICAS};
 
 type Engine = Raft<Ordered>;
 

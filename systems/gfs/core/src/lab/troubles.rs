@@ -10,6 +10,12 @@ use super::rehearsal;
 use super::server::{Server, Timer};
 use crate::node::Call;
 
+/// A stall whose number has this remainder by four shows in the syncs of the log.
+pub const NOTICED_BY_LOG: u64 = 2;
+
+/// One with this remainder shows only in the syncs of the replicas.
+pub const NOTICED_BY_REPLICAS: u64 = 3;
+
 const FAST_SYNC: Duration = Duration::from_millis(1);
 const STALLED_SYNC: Duration = Duration::from_millis(300);
 
@@ -33,8 +39,10 @@ impl Server {
         }
         // The program notices a stall by the syncs of its log or of its replicas, or misses it.
         match (action, id % 4) {
-            (Action::Stall { .. }, 0 | 2) => self.report(Call::SlowDisk(true), out),
-            (Action::Stall { .. }, 3) => self.report(Call::SyncTime(Some(STALLED_SYNC)), out),
+            (Action::Stall { .. }, 0 | NOTICED_BY_LOG) => self.report(Call::SlowDisk(true), out),
+            (Action::Stall { .. }, NOTICED_BY_REPLICAS) => {
+                self.report(Call::SyncTime(Some(STALLED_SYNC)), out)
+            }
             // A link can also be reported that works again.
             (Action::Delay { .. }, 0) => {
                 let peers = self.listed.iter().copied().filter(|peer| *peer != self.id());

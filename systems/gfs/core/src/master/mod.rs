@@ -66,7 +66,7 @@ impl Master {
 
     pub fn tick(&mut self, cx: &mut Context<'_>) {
         self.follow_members(cx);
-        self.shun_stalled_node(cx);
+        self.shun_stalled_nodes(cx);
         self.watch_offers(cx);
         self.watch_copies(cx);
         self.watch_audits(cx);

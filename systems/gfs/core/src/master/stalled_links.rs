@@ -2,15 +2,19 @@
 //!
 //! Its heartbeats arrive, so it would stay in every pipeline, and stop all writes. A sender knows
 //! only that one of the two ends is at fault. The master blames the node that is an end of the most
-//! stalled links, and treats it as one with a slow disk.
+//! stalled links, and treats it as one with a slow disk. It repeats that for the other links.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use model::NodeId;
 
 use super::Master;
 use crate::effects::Context;
 use crate::settings::Ticks;
+
+/// The links that it remembers. The search in each tick is quadratic.
+const MAX_LINKS: usize = 64;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Link {
@@ -25,26 +29,35 @@ impl Master {
     /// Notes a report. It counts for as long as a write may take, because no bytes test the link
     /// once its node is left out.
     pub(super) fn note_stalled_link(&mut self, link: Link, cx: &Context<'_>) {
-        self.stalled_links.insert(link, cx.now + cx.settings.patience);
-        self.shun_stalled_node(cx);
+        if self.stalled_links.len() < MAX_LINKS || self.stalled_links.contains_key(&link) {
+            self.stalled_links.insert(link, cx.now + cx.settings.patience);
+            self.shun_stalled_nodes(cx);
+        }
     }
 
-    pub(super) fn shun_stalled_node(&mut self, cx: &Context<'_>) {
+    pub(super) fn shun_stalled_nodes(&mut self, cx: &Context<'_>) {
         // The links of a node that has crashed or paused stall too.
         let is_alive = |node| self.servers.get(&node).is_some_and(|it| it.is_alive(cx));
         self.stalled_links
             .retain(|link, until| cx.now <= *until && is_alive(link.from) && is_alive(link.to));
-        let mut blame = BTreeMap::<NodeId, usize>::new();
-        for link in self.stalled_links.keys() {
-            *blame.entry(link.from).or_default() += 2;
-            // Between equals, the recipient is at fault: it may have stopped reading.
-            *blame.entry(link.to).or_default() += 3;
-        }
-        let culprit = blame.into_iter().max_by_key(|(_, blame)| *blame).map(|(node, _)| node);
-        if let Some(server) = culprit.and_then(|node| self.servers.get_mut(&node)) {
+        let mut links = Vec::from_iter(self.stalled_links.keys().copied());
+        while let Some(node) = culprit(&links) {
+            links.retain(|link| link.from != node && link.to != node);
+            let server = self.servers.get_mut(&node).expect("It is alive.");
             // One tick, so that a later report can clear it at once.
             server.slow_until = server.slow_until.max(cx.now + 1);
             server.shunned = server.shunned.max(server.slow_until);
         }
     }
+}
+
+/// Returns the end of the most links. Between equals, it is the recipient of more of them: that
+/// one may have stopped reading.
+fn culprit(links: &[Link]) -> Option<NodeId> {
+    let blame = |node: &NodeId| {
+        let inbound = links.iter().filter(|link| link.to == *node).count();
+        let outbound = links.iter().filter(|link| link.from == *node).count();
+        (inbound + outbound, inbound)
+    };
+    links.iter().flat_map(|link| [link.from, link.to]).max_by_key(blame)
 }

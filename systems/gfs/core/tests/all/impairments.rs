@@ -1,6 +1,6 @@
 //! A cut link between two chunkservers, and a slow disk.
 
-use gfs::lab::{Action, Answer, Change, JobKind, Server};
+use gfs::lab::{Action, Answer, Change, JobKind, NOTICED_BY_LOG, NOTICED_BY_REPLICAS, Server};
 use gfs::message::{self, ToMaster};
 use gfs::node;
 use model::{NodeId, Process};
@@ -8,10 +8,6 @@ use model::{NodeId, Process};
 use crate::network::Network;
 
 type Message = <Server as Process>::Message;
-
-/// The remainders by four of a stall's number that decide how its node notices it.
-const NOTICED_BY_LOG: u64 = 2;
-const NOTICED_BY_REPLICAS: u64 = 3;
 
 fn append(letter: u8) -> Action {
     Action::Change { file: 0, change: Change::Append, letter, length: 1 }

@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use gfs::MAX_RECORD;
@@ -42,6 +42,10 @@ const MAX_HEAD: usize = 1024;
 /// The time after which a link that takes no bytes counts as broken.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The time within which two connections must time out for the link to count as stalled. One also
+/// does in a short outage. A write is repeated after 10 s.
+const STALL_WINDOW: Duration = Duration::from_secs(30);
+
 /// The time between two empty frames. A write is the only way to learn that a node has restarted.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -70,6 +74,8 @@ struct Link {
     to: NodeId,
     urls: Vec<String>,
     channel: Option<Box<dyn Channel>>,
+    /// The moment at which a connection has last timed out.
+    timed_out: Option<Instant>,
 }
 
 impl Links {
@@ -102,8 +108,14 @@ impl Links {
         let Some((urls, queue)) = outbound.get_mut(&to) else { return };
         let queue = queue.get_or_insert_with(|| {
             let (config, (sender, queue)) = (self.config.clone(), mpsc::sync_channel(QUEUE));
-            let link =
-                Link { node: self.node.clone(), config, to, urls: urls.clone(), channel: None };
+            let link = Link {
+                node: self.node.clone(),
+                config,
+                to,
+                urls: urls.clone(),
+                channel: None,
+                timed_out: None,
+            };
             thread::spawn(move || link.run(&queue));
             sender
         });
@@ -161,7 +173,11 @@ impl Link {
         let Some(channel) = &mut self.channel else { return false };
         let Err(error) = write_frame(channel, bulk) else { return true };
         self.channel = None;
-        if matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock) {
+        if !matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock) {
+            return false;
+        }
+        let earlier = self.timed_out.replace(Instant::now());
+        if earlier.is_some_and(|at| at.elapsed() < STALL_WINDOW) {
             let to = self.to;
             tracing::warn!(
                 event = "link",

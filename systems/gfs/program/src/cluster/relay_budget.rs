@@ -5,15 +5,15 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use gfs::MAX_RECORD;
 use model::NodeId;
 
-use super::lock;
+use super::{WRITE_BUDGET, lock};
 
-const MAX_BYTES: usize = 128 << 20;
+const MAX_BYTES: usize = 3 * WRITE_BUDGET;
 
-/// The bytes for one recipient, so that a stalled one leaves room for the others.
-const MAX_BYTES_PER_RECIPIENT: usize = 2 * MAX_RECORD;
+/// The bytes for one recipient, so that a stalled one leaves room for the others. All writes of
+/// one sender fit.
+const MAX_BYTES_PER_RECIPIENT: usize = WRITE_BUDGET;
 
 /// The bytes that wait for each recipient.
 #[derive(Clone, Default)]
@@ -54,15 +54,17 @@ impl Drop for Relayed {
 
 #[cfg(test)]
 mod tests {
+    use gfs::MAX_RECORD;
+
     use super::*;
 
     #[test]
     fn a_stalled_recipient_leaves_room_for_the_others() {
         let (budget, record) = (RelayBudget::default(), Bytes::from(vec![0; MAX_RECORD]));
         let fill = |to| Vec::from_iter(std::iter::from_fn(|| budget.admit(to, record.clone())));
-        let queues = Vec::from_iter(NodeId::first(5).map(fill));
-        assert_eq!(Vec::from_iter(queues.iter().map(Vec::len)), [2, 2, 2, 2, 0]);
+        let queues = Vec::from_iter(NodeId::first(4).map(fill));
+        assert_eq!(Vec::from_iter(queues.iter().map(Vec::len)), [4, 4, 4, 0]);
         drop(queues);
-        assert_eq!(fill(NodeId(4)).len(), 2);
+        assert_eq!(fill(NodeId(3)).len(), 4);
     }
 }

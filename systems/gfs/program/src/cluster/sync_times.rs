@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use gfs::disk::{DiskArray, Health, probe};
+use files::Files;
+use gfs::disk::{DiskArray, Health};
 use gfs::node::Call;
 use node::health::{Problem, SyncMeter};
 use node::histogram::Histogram;
@@ -16,6 +17,9 @@ use super::{Process, lock, report};
 /// The time between two measurements.
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// The file whose syncs measure a disk that gets no writes.
+const SYNC_FILE: &str = "sync-test";
+
 /// The disks of a node, in the order of its [`DiskArray`].
 #[derive(Default)]
 pub struct SyncTimes(Vec<TimedDisk>);
@@ -24,6 +28,7 @@ struct TimedDisk {
     files: DiskFiles,
     times: Arc<Histogram>,
     meter: SyncMeter,
+    median: Option<Duration>,
 }
 
 /// The way to tell the measuring thread the verdict.
@@ -37,7 +42,12 @@ impl SyncTimes {
     pub fn add(&mut self, files: DiskFiles) -> DiskFiles {
         let times = Arc::<Histogram>::default();
         let files = files.with_sync_times(times.clone());
-        self.0.push(TimedDisk { files: files.clone(), times, meter: SyncMeter::default() });
+        self.0.push(TimedDisk {
+            files: files.clone(),
+            times,
+            meter: SyncMeter::default(),
+            median: None,
+        });
         files
     }
 
@@ -71,11 +81,18 @@ impl SyncTimes {
 
 impl TimedDisk {
     fn measure(&mut self, began: Instant, must_sync: bool) -> Option<Duration> {
-        if must_sync {
-            // The jobs and the array's own probes report errors.
-            _ = probe(&mut self.files, Health::Suspect);
+        // A disk that was idle is not to blame, and other nodes do not measure theirs either.
+        if must_sync && self.median.is_some() {
+            _ = self.sync(); // The jobs and the array's own probes report errors.
         }
-        self.meter.measure(began.elapsed(), &self.times)
+        self.median = self.meter.measure(began.elapsed(), &self.times);
+        self.median
+    }
+
+    fn sync(&mut self) -> Result<(), files::Error> {
+        self.files.create(SYNC_FILE)?;
+        self.files.write(SYNC_FILE, 0, b"\n")?;
+        self.files.sync(SYNC_FILE)
     }
 }
 
