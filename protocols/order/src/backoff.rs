@@ -5,7 +5,7 @@
 //! node that reaches a quorum begins a term, so a partition lengthens nothing.
 //!
 //! A follower returns to the usual timeout, and so detects a crash as quickly as before. A leader
-//! keeps its longer one, because its quorum may still answer as slowly as it has voted.
+//! keeps its longer one until its quorum, which was slow to vote, has answered in time for a while.
 
 use core::ops::Range;
 use core::time::Duration;
@@ -19,19 +19,35 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(2);
 /// sync. No election waits for this time, unless the leader can send but not receive.
 const MIN_QUORUM_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The time with timely replies after which a leader returns to the usual timeout. It should not
+/// outlast a partition for long, because leases expire while it leads.
+const CALM_TIME: Duration = Duration::from_secs(10);
+
 /// The terms that a node has entered since it last followed a leader.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Backoff {
     terms: u8,
+    /// The time for which its quorum has answered in time, if it leads.
+    calm: Duration,
 }
 
 impl Backoff {
     pub fn note_term(&mut self) {
         self.terms = self.terms.saturating_add(1);
+        self.calm = Duration::ZERO;
     }
 
     pub fn note_leader(&mut self) {
         self.terms = 0;
+    }
+
+    /// Notes that a leader has heard from a quorum within this time.
+    pub fn note_quorum(&mut self, waited: Duration, usual: Duration) {
+        let is_timely = waited < (2 * usual).max(MIN_QUORUM_TIMEOUT);
+        self.calm = if is_timely { self.calm + waited } else { Duration::ZERO };
+        if self.calm >= CALM_TIME {
+            *self = Backoff::default();
+        }
     }
 
     /// Returns the range from which the length of an election is drawn.
@@ -58,5 +74,24 @@ impl Backoff {
             }
         }
         factor
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const USUAL: Duration = Duration::from_millis(200);
+
+    #[test]
+    fn a_leader_returns_to_the_usual_timeout_only_after_timely_replies() {
+        let mut backoff = Backoff::default();
+        (0..10).for_each(|_| backoff.note_term());
+        let long = backoff.quorum_timeout(USUAL);
+        assert_eq!(long, 32 * USUAL);
+        (0..100).for_each(|_| backoff.note_quorum(5 * USUAL, USUAL));
+        assert_eq!(backoff.quorum_timeout(USUAL), long);
+        (0..50).for_each(|_| backoff.note_quorum(USUAL, USUAL));
+        assert_eq!(backoff.quorum_timeout(USUAL), MIN_QUORUM_TIMEOUT);
     }
 }

@@ -235,7 +235,7 @@ impl<V: Value> Raft<V> {
         out.set(Timer::Heartbeat, interval..interval);
     }
 
-    /// Steps down if no quorum has replied for an election timeout: another leader may have been
+    /// Steps down if no quorum has replied in time (`backoff.rs`): another leader may have been
     /// elected, and clients should find it (Ongaro's thesis, §6.2). Called with every heartbeat.
     pub(super) fn check_quorum(&mut self, out: &mut Out<Self>) {
         let (members, me, setup) = (self.members(), self.me(), &self.setup);
@@ -253,6 +253,7 @@ impl<V: Value> Raft<V> {
         if !setup.has_pre_vote || members.has_quorum(leader.contacts) {
             leader.heartbeats = 0;
             leader.contacts = NodeSet::EMPTY;
+            self.backoff.note_quorum(waited, setup.election_timeout.start);
         } else if waited >= self.backoff.quorum_timeout(setup.election_timeout.start) {
             self.become_follower(None, out);
         }

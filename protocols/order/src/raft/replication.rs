@@ -324,10 +324,12 @@ impl<V: Value> Raft<V> {
             return;
         };
         leader.has_asked_successor = false; // The message may be lost.
-        let Setup { weight_of, append_weight, .. } = *self.setup;
+        let Setup { weight_of, append_weight, has_pre_vote, .. } = *self.setup;
         for progress in leader.members.values_mut() {
             let sent_after = if progress.is_probing { progress.next - 1 } else { progress.matched };
-            let is_heavy = self.log.is_heavy_after(sent_after, weight_of, append_weight);
+            // The paper's leader, which has no pre-votes either, repeats entries of any size.
+            let is_heavy =
+                has_pre_vote && self.log.is_heavy_after(sent_after, weight_of, append_weight);
             if progress.is_up_to_date() {
                 progress.silent_heartbeats = 0;
             } else if is_heavy && progress.is_link_busy {

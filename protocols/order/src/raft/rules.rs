@@ -135,8 +135,8 @@ fn keeps_timer<V: Value>(step: &Step<V>) -> bool {
     !has_none || step.after.leadership().is_some() || step.sets(&Timer::Election)
 }
 
-/// Ongaro's thesis, §6.2. A leader counts the nodes that reply within an election timeout. The same
-/// period limits a transfer of the leadership.
+/// Ongaro's thesis, §6.2. A leader needs the replies of a quorum within its quorum timeout. An
+/// election timeout limits a transfer of the leadership.
 fn needs_quorum<V: Value>(step: &Step<V>) -> bool {
     let (node, setup) = (step.before, &step.before.setup);
     let Some(old) = node.leadership().filter(|_| step.event == Event::Timer(Timer::Heartbeat))

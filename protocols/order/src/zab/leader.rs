@@ -130,6 +130,7 @@ impl<V: Value> Zab<V> {
         if members.has_quorum(leader.contacts) {
             leader.heartbeats = 0;
             leader.contacts = NodeSet::EMPTY;
+            self.backoff.note_quorum(waited, setup.election_timeout.start);
         } else if waited >= timeout {
             self.look(out);
         }
