@@ -406,6 +406,11 @@ impl Path {
     }
 }
 
+/// Returns whether the predicates of a table allow only one value for a key.
+pub fn is_fixed(key: &Expr, predicates: &[Expr]) -> bool {
+    key_value(key, &Vec::from_iter(predicates), &|it| it.columns().is_empty(), false).is_some()
+}
+
 /// Returns the values to which the predicates limit a key.
 fn key_value(
     key: &Expr,

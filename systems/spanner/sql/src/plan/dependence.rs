@@ -50,7 +50,7 @@ impl<'a> Constancy<'a> {
                 Vec::new()
             }
             Plan::Widen(..) | Plan::Distinct(..) | Plan::Set(..) => Vec::new(),
-            Plan::Probe(..) | Plan::Shared(..) => Vec::new(),
+            Plan::Probe(..) | Plan::Shared(..) | Plan::Presorted(..) => Vec::new(),
             Plan::Values(rows) => rows.iter().flatten().collect(),
             Plan::Scan(scan) if scan.lock.is_none() => scan.predicates.iter().collect(),
             Plan::Filter(_, condition) => vec![condition],

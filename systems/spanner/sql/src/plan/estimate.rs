@@ -9,6 +9,9 @@ use crate::logical::predicates::bare_column;
 /// The assumed number of rows of a table without statistics.
 pub const ASSUMED_ROWS: f64 = 1e4;
 
+/// The assumed number of different values of a column without statistics.
+pub const ASSUMED_VALUES: f64 = 1.0 / EQUAL_SELECTIVITY;
+
 /// The assumed numbers of rows of other sources, and of elements of an array.
 const SOURCE_ROWS: f64 = 1e3;
 const SERIES_ROWS: f64 = 100.0;
@@ -87,7 +90,7 @@ impl Estimator<'_> {
         Some(match table.column(column) {
             _ if table.is_unique(column) => table.rows(),
             Some(statistics) => statistics.distinct.max(1.0),
-            None => 1.0 / EQUAL_SELECTIVITY,
+            None => ASSUMED_VALUES,
         })
     }
 

@@ -123,7 +123,7 @@ impl<'a> Explanation<'a> {
     fn node(&mut self, plan: &Plan) -> Node {
         self.nodes += 1;
         let mut node = match plan {
-            Plan::Widen(input, ..) | Plan::Project(input, _) => {
+            Plan::Widen(input, ..) | Plan::Project(input, _) | Plan::Presorted(input, _) => {
                 let mut node = self.node(input);
                 node.disk_bytes += self.profile.map_or(0, |it| it.get(plan).disk_bytes);
                 return node;
@@ -278,9 +278,11 @@ fn title(plan: &Plan) -> String {
         Plan::Probe(..) => "Probe",
         Plan::Values(_) => "Values",
         Plan::Filter(..) => "Filter",
+        Plan::Group(..) if plan.has_presorted_input() => "GroupAggregate",
         Plan::Group(..) => "Aggregate",
         Plan::Window(..) => "WindowAgg",
         Plan::Expand { .. } => "Function Scan",
+        Plan::Sort(..) if plan.has_presorted_input() => "Incremental Sort",
         Plan::Sort(_, _, kept) if kept.is_empty() => "Sort",
         Plan::Sort(..) => "Top-N Sort",
         Plan::Distinct(..) => "Unique",

@@ -41,8 +41,8 @@ pub enum Input {
 pub struct Planned {
     pub plan: Plan,
     pub estimate: Estimate,
-    /// Whether the rows have the order that was wanted.
-    pub is_ordered: bool,
+    /// The number of first keys of the wanted order that the rows follow.
+    pub ordered_keys: usize,
 }
 
 impl Item {

@@ -23,12 +23,14 @@ impl Planner<'_> {
         if tree.items.is_empty() {
             let plan = Plan::Values(vec![Vec::new()]);
             let estimate = Estimate::assumed(&plan);
-            return Ok(Planned { plan: plan.filter(predicates), estimate, is_ordered: false });
+            return Ok(Planned { plan: plan.filter(predicates), estimate, ordered_keys: 0 });
         }
         self.basis.has_choice |= tree.items.len() > 1;
         let items = tree.items.into_iter().map(|item| self.item(item, &predicates, used));
         let items = items.collect::<Result<Vec<_>>>()?;
-        let steps = self.order(&items, &mut predicates, goal)?;
+        let mut steps = self.order(&items, &mut predicates, goal)?;
+        let presorted = self.presort(&items, &predicates, &mut steps, goal);
+        let goal = presorted.as_ref().unwrap_or(goal);
         let mut items = Vec::from_iter(items.into_iter().map(Some));
         let mut known = Vec::new();
         let mut joined: Option<Planned> = None;
@@ -111,9 +113,10 @@ impl Planner<'_> {
         let selectivity = item.estimator(&self.subqueries).joint_selectivity(for_rows);
         let estimate = item.estimate.filtered(selectivity);
         let is_ordered = path.as_ref().is_some_and(|it| it.is_ordered);
+        let ordered_keys = if is_ordered { goal.order.len() } else { 0 };
         let plan = self.read(item, path, used, goal);
         let plan = Arc::into_inner(plan).expect("No other plan has the read of an item.");
-        Planned { plan: self.test_subqueries(plan, late), estimate, is_ordered }
+        Planned { plan: self.test_subqueries(plan, late), estimate, ordered_keys }
     }
 
     /// Plans the rows of an item that pass its own predicates.
@@ -224,7 +227,7 @@ impl Planner<'_> {
             self.hash_method(&pair[1], right.estimate, &mut predicates, &[known], own, used);
         let condition = Expr::all_of(predicates);
         let join = Join { kind: JoinKind::Full, pair, method, columns, condition };
-        Ok(Planned { plan: Plan::Join(join.into()), estimate, is_ordered: false })
+        Ok(Planned { plan: Plan::Join(join.into()), estimate, ordered_keys: 0 })
     }
 
     /// Returns a hash join, and removes the predicates that become its keys.

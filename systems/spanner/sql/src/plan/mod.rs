@@ -9,6 +9,7 @@
 //! |---|---|
 //! | each table gets a path | `access.rs` |
 //! | the items of a FROM clause get an order by cost | `order.rs`, `estimate.rs` |
+//! | under a LIMIT, an index may give the first keys of an order | `presort.rs` |
 //! | each join gets a method | `joins.rs` |
 //! | subqueries become semi-joins and probes | `subqueries.rs`, `dependence.rs` |
 //! | groups, windows, sorts and limits follow | `select.rs` |
@@ -33,6 +34,7 @@ mod joins;
 mod markup;
 mod order;
 mod physical;
+mod presort;
 mod select;
 mod subqueries;
 

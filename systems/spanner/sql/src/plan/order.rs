@@ -12,6 +12,7 @@ use spanner_values::{Comparison, Error, Expr, Result};
 use super::Subqueries;
 use super::estimate::{Estimate, Estimator};
 use super::items::{Item, ItemSet, items_of, own_path};
+use super::presort::Presort;
 use crate::logical::SortKey;
 use crate::logical::predicates::{equal_columns, implied_predicate, is_volatile};
 
@@ -29,11 +30,11 @@ const WIDE_SEARCH_GAIN: f64 = 0.8;
 
 /// The costs of putting a row into a hash table, of sorting it, and of one read in a batch.
 const HASH_COST: f64 = 2.0;
-const SORT_COST: f64 = 1.0;
+pub const SORT_COST: f64 = 1.0;
 pub const LOOKUP_COST: f64 = 3.0;
 
 /// Each entry of a secondary index takes another read, which costs more than its path assumes.
-const SECONDARY_LOOKUP_FACTOR: f64 = 3.0;
+pub const SECONDARY_LOOKUP_FACTOR: f64 = 3.0;
 
 /// A join that changes from lookups to a hash table costs this many times the table alone.
 const CHANGE_FACTOR: f64 = 2.0;
@@ -51,6 +52,8 @@ const MAX_ROWS: f64 = 1e30;
 pub struct Goal {
     pub order: Vec<(Expr, SortKey)>,
     pub rows: f64,
+    /// It is set if a part of the query's order helps too.
+    pub presort: Option<Presort>,
 }
 
 /// An item, and the estimate for all items up to it.
@@ -59,7 +62,7 @@ pub struct Step {
     pub item: usize,
     pub estimate: Estimate,
     /// The part of the cost that comes before the first row.
-    startup: f64,
+    pub startup: f64,
     /// Whether the keys of the rows so far should narrow a hash table of the item.
     pub is_narrowed: bool,
 }
@@ -87,7 +90,11 @@ struct JoinSelectivity {
 }
 
 impl Goal {
-    pub const ALL: Goal = Goal { order: Vec::new(), rows: f64::INFINITY };
+    pub const ALL: Goal = Goal::new(Vec::new(), f64::INFINITY);
+
+    pub const fn new(order: Vec<(Expr, SortKey)>, rows: f64) -> Goal {
+        Goal { order, rows, presort: None }
+    }
 }
 
 impl<'a> JoinSearch<'a> {
@@ -181,7 +188,7 @@ impl<'a> JoinSearch<'a> {
     }
 
     /// Returns the items with which an order may begin.
-    fn firsts(&self) -> Vec<usize> {
+    pub fn firsts(&self) -> Vec<usize> {
         let may_lead = |index: &usize| {
             let item = &self.items[*index];
             item.on.is_none() && item.captures.is_empty() && self.needs[*index] == 0
@@ -207,7 +214,8 @@ impl<'a> JoinSearch<'a> {
         Step { item: first, estimate, startup: 0.0, is_narrowed: false }
     }
 
-    fn order_from(&self, first: usize) -> Option<Vec<Step>> {
+    /// Returns the order in which the cheapest step always follows, from a first item.
+    pub fn order_from(&self, first: usize) -> Option<Vec<Step>> {
         let mut steps = vec![self.begin(first)];
         while steps.len() < self.items.len() {
             let choices = self.next_steps(&steps).into_iter();

@@ -49,6 +49,9 @@ pub enum Plan {
     },
     /// Sorts. With the expressions of LIMIT and OFFSET, it keeps only their sum of rows.
     Sort(Arc<Plan>, Vec<SortKey>, Vec<Expr>),
+    /// Passes on rows that are ordered by these keys. The sort or the grouping that reads it
+    /// returns results whenever they change.
+    Presorted(Arc<Plan>, Vec<Expr>),
     /// Keeps the first row for each value of these columns, or of all.
     Distinct(Arc<Plan>, Option<Vec<usize>>),
     /// Locks rows that were read without locks, and drops those that no longer qualify.
@@ -174,6 +177,14 @@ impl Plan {
         }
     }
 
+    pub(super) fn presorted(self, keys: Vec<Expr>) -> Plan {
+        if keys.is_empty() { self } else { Plan::Presorted(self.into(), keys) }
+    }
+
+    pub fn has_presorted_input(&self) -> bool {
+        matches!(self.inputs(), [input] if matches!(**input, Plan::Presorted(..)))
+    }
+
     pub fn inputs(&self) -> &[Arc<Plan>] {
         match self {
             Plan::Values(_) | Plan::Scan(_) | Plan::System(_) | Plan::Working(_) => &[],
@@ -187,6 +198,7 @@ impl Plan {
             | Plan::Window(input, _)
             | Plan::Expand { input, .. }
             | Plan::Sort(input, ..)
+            | Plan::Presorted(input, _)
             | Plan::Distinct(input, _)
             | Plan::Lock(input, _)
             | Plan::Limit(input, _)

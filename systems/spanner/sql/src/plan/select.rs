@@ -3,7 +3,9 @@
 use spanner_values::{AggregateKind, Expr, Result, Type, Value};
 
 use super::estimate::Estimate;
+use super::items::Planned;
 use super::order::Goal;
+use super::presort::Presort;
 use super::{Plan, Planner};
 use crate::logical::predicates::is_volatile;
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
@@ -21,6 +23,8 @@ struct Ending {
     shown: usize,
     /// The keys by which the rows must still be sorted.
     order: Vec<SortKey>,
+    /// The number of first keys that the rows follow already.
+    ordered_keys: usize,
     /// The counts of the rows that the sort keeps, or none for all.
     kept: Vec<Expr>,
     distinct: Option<Vec<usize>>,
@@ -39,28 +43,30 @@ impl Planner<'_> {
     }
 
     pub(super) fn select(&mut self, select: Select) -> Result<(Plan, Estimate)> {
-        let goal = goal(&select);
         let most_rows = assumed_limit(&select);
+        let goal = Goal { presort: Presort::of(&select, most_rows), ..goal(&select) };
         let Select { from, grouping, windows, sets, outputs, shown, distinct, .. } = select;
         let Select { mut order, limit, offset, has_ties, .. } = select;
         let FromClause { tree, used, locking } = from;
-        let planned = self.tree(tree, &used, &goal)?;
-        let mut plan = planned.plan;
-        let mut estimate = planned.estimate;
+        let Planned { mut plan, mut estimate, mut ordered_keys } = self.tree(tree, &used, &goal)?;
         let is_limited = limit.is_some() || offset.is_some();
         let counts = [limit.unwrap_or_else(no_count), offset.unwrap_or_else(no_count)];
         let ties = has_ties.then(|| (order.clone(), counts.clone()));
         if let Some(grouping) = grouping {
             estimate.rows = if grouping.keys.is_empty() { 1.0 } else { estimate.rows / GROUP_ROWS };
-            if let (true, [(extreme, _)]) = (planned.is_ordered, &goal.order[..]) {
+            if let Some(presort) = &goal.presort {
+                plan = plan.presorted(presort.keys(ordered_keys));
+            } else if let (1, [(extreme, _)]) = (ordered_keys, &goal.order[..]) {
                 let present =
                     plan.filter(vec![Expr::Not(Expr::IsNull(extreme.clone().into()).into())]);
                 let one = Expr::Constant(1.into(), Type::Int8);
                 plan = Plan::Limit(present.into(), [one, no_count()]);
+                ordered_keys = 0;
             }
             let having = Vec::from_iter(grouping.having.clone());
             plan = Plan::Group(plan.into(), grouping, used.len()).filter(having);
-        } else if planned.is_ordered {
+        }
+        if ordered_keys == order.len() {
             order.clear();
         }
         plan = windows.into_iter().fold(plan, |plan, window| Plan::Window(plan.into(), window));
@@ -70,7 +76,7 @@ impl Planner<'_> {
         let is_steady = counts.iter().all(|it| !is_volatile(it));
         let is_top = is_limited && is_steady && distinct.is_none() && !has_ties;
         let kept = if is_top { counts.to_vec() } else { Vec::new() };
-        let ending = Ending { outputs, shown, order, kept, distinct, ties };
+        let ending = Ending { outputs, shown, order, ordered_keys, kept, distinct, ties };
         plan = match locking {
             Some(locking) => ending.plan_locked(plan, used.len(), locking),
             None => ending.plan(plan),
@@ -106,7 +112,7 @@ impl Ending {
     }
 
     fn plan(self, input: Plan) -> Plan {
-        let Ending { mut outputs, shown, order, kept, distinct, ties } = self;
+        let Ending { mut outputs, shown, order, ordered_keys, kept, distinct, ties } = self;
         if order.is_empty() && distinct.is_none() && ties.is_none() {
             outputs.truncate(shown);
         }
@@ -116,7 +122,8 @@ impl Ending {
         let needs_last = outputs.len() > shown || is_postponed;
         let mut plan = Plan::Project(input.into(), outputs);
         if !order.is_empty() {
-            plan = Plan::Sort(plan.into(), order, kept);
+            let keys = order[..ordered_keys].iter().map(|key| Expr::Column(key.column));
+            plan = Plan::Sort(plan.presorted(keys.collect()).into(), order, kept);
         }
         if distinct.is_some() {
             plan = Plan::Distinct(plan.into(), distinct);
@@ -133,12 +140,12 @@ fn goal(select: &Select) -> Goal {
     if let Some(grouping) = &select.grouping {
         let order = Vec::from_iter(extreme(grouping));
         let rows = if order.is_empty() { f64::INFINITY } else { 1.0 };
-        return Goal { order, rows };
+        return Goal::new(order, rows);
     } else if !select.sets.is_empty() || !select.windows.is_empty() {
         return Goal::ALL;
     }
     let order = select.order.iter().map(|key| (select.outputs[key.column].clone(), *key));
-    Goal { order: order.collect(), rows: assumed_limit(select) }
+    Goal::new(order.collect(), assumed_limit(select))
 }
 
 fn assumed_limit(select: &Select) -> f64 {

@@ -87,7 +87,7 @@ impl Planner<'_> {
         let logical::Subquery { kind, select, slots, is_correlated, .. } = subquery;
         let mut search = None;
         if let Some(from) = subquery.search {
-            let goal = Goal { order: Vec::new(), rows: 1.0 };
+            let goal = Goal::new(Vec::new(), 1.0);
             let Planned { plan, estimate, .. } = self.tree(from.tree, &from.used, &goal)?;
             let own = subquery.compared_slots;
             if Constancy::given(&[&slots[..], &own].concat(), &self.subqueries)

@@ -49,6 +49,7 @@ impl Operator {
             }
         }
         self.is_done = true;
+        self.output_bytes = sets.iter().map(|groups| groups.bytes).sum();
         for (set, groups) in grouping.sets.iter().zip(sets) {
             let mut states = groups.states.into_iter();
             for group in groups.all {

@@ -41,6 +41,7 @@ mod merge_join;
 mod names;
 mod operator;
 mod partitions;
+mod presorted;
 mod queue;
 mod record_keys;
 mod room;

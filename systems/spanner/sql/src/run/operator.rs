@@ -7,6 +7,7 @@ use spanner_values::{Body, Expr, Result, Row, Series, Value, fail};
 
 use super::Context;
 use super::join::JoinState;
+use super::presorted::Chunks;
 use super::scan::ScanState;
 use super::semi_join::Chain;
 use super::sets::Seen;
@@ -22,6 +23,8 @@ pub struct Operator {
     pub(super) inputs: Vec<Operator>,
     /// The rows that are ready.
     pub(super) output: VecDeque<Row>,
+    /// The memory that a sort or a grouping has counted for those.
+    pub(super) output_bytes: usize,
     /// The rows after those, if it has computed them all and they are not all in memory.
     pub(super) rest: Option<Box<Stream>>,
     pub(super) is_done: bool,
@@ -31,6 +34,7 @@ pub struct Operator {
     pub(super) scan: ScanState,
     pub(super) join: Option<Box<JoinState>>,
     pub(super) chain: Option<Chain>,
+    pub(super) chunks: Option<Box<Chunks>>,
     /// The rows returned so far, or the rows that LIMIT still allows.
     pub(super) count: usize,
     pub(super) skipped: usize,
@@ -48,6 +52,7 @@ impl Operator {
             plan: plan.clone(),
             inputs: Vec::new(),
             output: VecDeque::new(),
+            output_bytes: 0,
             rest: None,
             is_done: false,
             has_started: false,
@@ -55,6 +60,7 @@ impl Operator {
             scan: ScanState::default(),
             join: None,
             chain: None,
+            chunks: None,
             count: 0,
             skipped: 0,
             seen: Seen::default(),
@@ -78,7 +84,7 @@ impl Operator {
 
     /// Returns whether it has computed all its rows.
     pub fn is_complete(&self) -> bool {
-        self.is_done || self.rest.is_some()
+        self.is_done || self.rest.is_some() && !self.reads_chunks()
     }
 
     /// Returns at most `want` rows, and none only at the end.
@@ -222,6 +228,8 @@ impl Operator {
     ) -> Task<'a, Result<()>> {
         match plan {
             _ if self.rest.is_some() => Box::pin(self.read_rest(context, want)),
+            _ if self.reads_chunks() => Box::pin(self.next_chunk(plan, context, want)),
+            Plan::Presorted(_, keys) => Box::pin(self.presorted(keys, context)),
             Plan::Scan(scan) => Box::pin(self.scan(scan, context, want)),
             Plan::Join(join) => Box::pin(self.join(join, context, want)),
             Plan::Semi(_, join) => Box::pin(self.semi_join(join, context, want)),
@@ -259,7 +267,7 @@ impl Operator {
         self.output = rest.take(want, context).await?.into();
         if self.output.len() < want {
             self.rest = None;
-            self.is_done = true;
+            self.is_done = !self.reads_chunks();
         }
         Ok(())
     }

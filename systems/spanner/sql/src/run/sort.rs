@@ -40,7 +40,9 @@ impl Operator {
         if sorter.has_spilled() {
             self.return_stream(Box::pin(sorter.finish(context)).await?);
         } else {
-            self.return_spool(sorter.into_spool(context).await?);
+            let rows = sorter.into_spool(context).await?;
+            self.output_bytes = rows.bytes();
+            self.return_spool(rows);
             self.output.truncate(kept);
         }
         Ok(())

@@ -13,7 +13,7 @@ use spanner_sql::{Database, Limits, Map, MemoryMap, Session, Sizes, Task};
 use crate::client::{connect, exchanges, run, wait};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPT: &str = include_str!("../plans.txt");
+const TRANSCRIPTS: &[&str] = &[include_str!("../plans.txt"), include_str!("../orders.txt")];
 
 /// A map that counts its reads, and the rows that they return.
 #[derive(Default)]
@@ -121,12 +121,30 @@ fn answers_are_those_of_postgresql_with_and_without_statistics() {
         }
         let map = Arc::new(MemoryMap::default());
         let mut session = connect(&Database::with_sizes(map, Limits::default(), sizes));
-        for (statement, answer) in exchanges(TRANSCRIPT) {
+        for (statement, answer) in TRANSCRIPTS.iter().flat_map(|it| exchanges(it)) {
             assert_eq!(run(&mut session, statement), answer, "{statement}");
             if is_analyzed {
                 assert_eq!(run(&mut session, "analyze"), "ANALYZE");
             }
         }
+    }
+}
+
+#[test]
+fn presorted_rows_need_only_the_memory_of_their_chunk() {
+    let mut shop = Shop::open(Limits::default());
+    let small = Limits { statement_bytes: 150_000, ..Limits::default() };
+    let mut sizes = Sizes::default();
+    sizes.page_rows = 100;
+    let mut session = connect(&Database::with_sizes(shop.map.clone(), small, sizes));
+    for text in [
+        "select id from sale order by id, price limit 1 offset 1998",
+        "select id from sale group by id order by id limit 1 offset 1998",
+    ] {
+        assert_eq!(run(&mut session, text), "1999", "{text}");
+        let whole = text.replace("order by id", "order by id + 0");
+        assert_eq!(shop.run(&whole), "1999");
+        assert_eq!(run(&mut session, &whole), "ERROR:  53200", "{whole}");
     }
 }
 

@@ -90,6 +90,7 @@ fn every_step_returns_the_same_rows_in_the_same_order() {
 fn answers_without_any_memory_are_those_of_postgresql() {
     for transcript in [
         include_str!("../transcript.txt"),
+        include_str!("../orders.txt"),
         include_str!("../values/records.txt"),
         include_str!("../tables/changes.txt"),
         include_str!("../tables/unique.txt"),
