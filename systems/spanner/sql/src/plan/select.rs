@@ -7,7 +7,7 @@ use super::items::Planned;
 use super::order::Goal;
 use super::presort::Presort;
 use super::{Plan, Planner};
-use crate::logical::predicates::is_volatile;
+use crate::logical::predicates::{has_row_subquery, is_volatile};
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
 
 /// The assumed number of rows of a LIMIT that is not a constant.
@@ -117,8 +117,10 @@ impl Ending {
             outputs.truncate(shown);
         }
         let mut last = Vec::from_iter((0..shown).map(Expr::Column));
-        let is_postponed =
-            !order.is_empty() && distinct.is_none() && postpone(&mut outputs, &mut last, &order);
+        let is_late = |output: &Expr| is_volatile(output) || !kept.is_empty() && is_costly(output);
+        let is_postponed = !order.is_empty()
+            && distinct.is_none()
+            && postpone(&mut outputs, &mut last, &order, &is_late);
         let needs_last = outputs.len() > shown || is_postponed;
         let mut plan = Plan::Project(input.into(), outputs);
         if !order.is_empty() {
@@ -169,12 +171,23 @@ fn no_count() -> Expr {
     Expr::Constant(Value::Null, Type::Int8)
 }
 
-/// Moves the volatile outputs that are no keys to the projection after the sort, so that `nextval`
-/// counts the returned rows in their order. Returns whether there are any.
-fn postpone(outputs: &mut Vec<Expr>, last: &mut [Expr], order: &[SortKey]) -> bool {
+/// Returns whether an output runs a subquery or a user's function for each row.
+fn is_costly(output: &Expr) -> bool {
+    has_row_subquery(output) || output.contains(&mut |part| matches!(part, Expr::Routine(..)))
+}
+
+/// Moves the late outputs that are no keys to the projection after the sort. So `nextval` counts
+/// the returned rows in their order, and the rows after a LIMIT cost nothing. Returns whether there
+/// are any.
+fn postpone(
+    outputs: &mut Vec<Expr>,
+    last: &mut [Expr],
+    order: &[SortKey],
+    is_late: &dyn Fn(&Expr) -> bool,
+) -> bool {
     let mut has_any = false;
     for (index, late) in last.iter_mut().enumerate() {
-        if is_volatile(&outputs[index]) && order.iter().all(|it| it.column != index) {
+        if is_late(&outputs[index]) && order.iter().all(|it| it.column != index) {
             *late = std::mem::replace(
                 &mut outputs[index],
                 Expr::Constant(Default::default(), Type::Unknown),

@@ -147,7 +147,7 @@ fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
         && !exprs.any(|it| has_subquery(it) || grows_too_much(it))
 }
 
-/// Returns whether a merge runs no subquery more often, and nothing that may fail before the
+/// Returns whether a merge runs no subquery for more rows, and nothing that may fail before the
 /// item's own conditions.
 fn is_harmless(inner: &Select, first_column: usize, enclosing: &Enclosing) -> bool {
     let tree = &inner.from.tree;
@@ -155,7 +155,8 @@ fn is_harmless(inner: &Select, first_column: usize, enclosing: &Enclosing) -> bo
     inner.outputs.iter().zip(first_column..).all(|(output, column)| {
         let fails_itself = enclosing.tested.contains(&column) && may_fail(output);
         let fails_outside = enclosing.fallible.contains(&column) && filters_late;
-        !has_subquery(output) && !fails_itself && !fails_outside
+        let repeats = has_subquery(output) && enclosing.tables > 1;
+        !repeats && !fails_itself && !fails_outside
     })
 }
 
