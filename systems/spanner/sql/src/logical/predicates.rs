@@ -132,6 +132,28 @@ pub fn bare_column(expr: &Expr) -> Option<usize> {
     }
 }
 
+/// Returns the column that an expression is, perhaps after a cast that keeps its values.
+pub fn stored_column(expr: &Expr) -> Option<usize> {
+    match expr {
+        Expr::Column(column) => Some(*column),
+        Expr::Cast(from, to, inner) if from.is_stored_as(*to) => stored_column(inner),
+        _ => None,
+    }
+}
+
+/// Returns the operands of `operand = value` or `operand = ANY (value)`, if the value reads no
+/// column.
+pub fn sought_value(predicate: &Expr) -> Option<(&Expr, &Expr)> {
+    let is_value = |expr: &Expr| is_within(expr, &[]);
+    match predicate {
+        Expr::Compare(Comparison::Equal, pair) if is_value(&pair[0]) => Some((&pair[1], &pair[0])),
+        Expr::Compare(Comparison::Equal, pair) | Expr::Any(Comparison::Equal, _, pair) => {
+            is_value(&pair[1]).then(|| (&pair[0], &pair[1]))
+        }
+        _ => None,
+    }
+}
+
 /// Rewrites `(a AND b) OR (a AND c)` as `a` and `b OR c`.
 fn factor(predicate: Expr) -> Vec<Expr> {
     let all = Vec::from_iter(arms(&predicate).into_iter().map(conjuncts));

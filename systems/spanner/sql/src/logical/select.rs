@@ -93,6 +93,18 @@ impl Select {
         is_volatile(output) || (self.has_volatile_call && has_subquery(output))
     }
 
+    /// For an output that is a column of the wide row or a key of all grouping sets, returns the
+    /// expression over the wide row. That has the output's value in all rows of its group.
+    pub fn column_source<'a>(&'a self, output: &'a Expr) -> Option<&'a Expr> {
+        let Expr::Column(column) = output else { return None };
+        // A grouped query may read the wide row only where its keys determine the value.
+        let Some(added) = column.checked_sub(self.from.used.len()) else { return Some(output) };
+        let grouping = self.grouping.as_ref()?;
+        let place = added.checked_sub(grouping.aggregates.len())?;
+        let key = grouping.keys.get(place)?;
+        grouping.sets.iter().all(|set| set.has_key[place]).then_some(key)
+    }
+
     /// Returns whether groups, windows or sets stand between its FROM clause and its outputs.
     pub fn adds_columns(&self) -> bool {
         self.grouping.is_some() || !self.sets.is_empty() || !self.windows.is_empty()

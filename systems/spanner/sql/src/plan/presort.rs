@@ -10,7 +10,7 @@ use super::estimate::ASSUMED_VALUES;
 use super::items::{Item, own_path};
 use super::order::{Goal, JoinSearch, SECONDARY_LOOKUP_FACTOR, SORT_COST, Step};
 use super::{Planner, Subqueries};
-use crate::logical::{Grouping, Select, SortKey};
+use crate::logical::{Select, SortKey};
 
 /// The greatest part of one table that is grouped in order. The replicas can aggregate the whole
 /// table, and then send only their results.
@@ -40,11 +40,11 @@ impl Presort {
         if rows.is_infinite() || has_lock || !select.sets.is_empty() || !select.windows.is_empty() {
             return None;
         }
-        let width = select.from.used.len();
         let of_key = |key: &SortKey| {
             let output = &select.outputs[key.column];
             match &select.grouping {
-                Some(grouping) => Some((before_grouping(output, grouping, width)?, *key)),
+                Some(grouping) if grouping.sets.len() > 1 => None,
+                Some(_) => Some((select.column_source(output)?.clone(), *key)),
                 None => Some((output.clone(), *key)),
             }
         };
@@ -136,17 +136,4 @@ impl Planner<'_> {
         *steps = best.steps;
         Some(Goal::new(presort.order[..best.keys].to_vec(), presort.rows))
     }
-}
-
-/// Returns the expression over a wide row that has an output's value in all rows of its group.
-fn before_grouping(output: &Expr, grouping: &Grouping, width: usize) -> Option<Expr> {
-    let (Expr::Column(column), [set]) = (output, &grouping.sets[..]) else { return None };
-    if grouping.keys.is_empty() || set.has_key.contains(&false) {
-        return None;
-    }
-    // The binder allows a column of the wide row only if the keys determine it.
-    if *column < width {
-        return Some(output.clone());
-    }
-    grouping.keys.get(column.checked_sub(width + grouping.aggregates.len())?).cloned()
 }

@@ -7,7 +7,7 @@
 //! | plain views and subqueries become part of their query | `merging.rs` |
 //! | the locks are noted, with the conditions as written | `locks.rs` |
 //! | nested joins become one list, and left joins inner ones | `joins.rs` |
-//! | predicates move to their items, and into views and unions | `pushdown.rs` |
+//! | predicates move to their items, and into views and set operations | `pushdown.rs` |
 //! | columns that nothing reads are dropped | `pruning.rs` |
 
 mod joins;

@@ -1,18 +1,31 @@
 //! Moves each predicate as close to its tables as it can go.
 
-use spanner_syntax::ast::SetOperator;
-use spanner_values::Expr;
+use std::ops::Range;
+
+use spanner_values::{Comparison, Expr};
 
 use super::merging::has_guard;
 use crate::logical::predicates::{
-    has_row_subquery, implied_predicate, is_within, may_fail, reads_outer,
+    has_row_subquery, implied_predicate, is_volatile, is_within, may_fail, reads_outer,
+    sought_value, stored_column,
 };
-use crate::logical::{JoinTree, Query, Source};
+use crate::logical::{FromItem, JoinTree, Query, Select, Source, Window};
+
+/// The most unsorted values that a join passes on. Without an index, each row meets them all.
+const MAX_UNSORTED_VALUES: usize = 100;
 
 /// Gives each item of a flat tree the predicates that read only its columns. A query takes those
-/// that read only bare columns into its own WHERE.
+/// that read only bare columns into its own WHERE, unless that would change its other rows.
 pub fn push_predicates(tree: &mut JoinTree) {
     let is_alone = tree.items.len() == 1;
+    let is_guarded = has_guard(tree);
+    for item in tree.items.iter_mut().filter(|it| matches!(it.source, Source::Query(_))) {
+        for predicate in implied_values(item, &tree.predicates) {
+            if let Source::Query(query) = &mut item.source {
+                push_into_item(query, &item.columns, &predicate, is_guarded);
+            }
+        }
+    }
     let pool = &mut tree.predicates;
     for item in &mut tree.items {
         let columns = std::slice::from_ref(&item.columns);
@@ -44,35 +57,119 @@ pub fn push_predicates(tree: &mut JoinTree) {
                 predicate.substitute(&|column| output(column).clone());
                 select.from.tree.predicates.push(predicate);
             }
-        } else if let Source::Query(union @ Query::Set { .. }) = &mut item.source {
-            // With an outer value, one hash table could no longer serve all rows of its query.
-            for predicate in item.predicates.iter().filter(|it| !may_fail(it) && !reads_outer(it)) {
-                let mut copy = predicate.clone();
-                copy.substitute(&|column| Expr::Column(column - item.columns.start));
-                copy_into_arms(union, &copy);
-            }
+        } else if let Source::Query(query) = &mut item.source {
+            let is_guarded = is_guarded || item.predicates.iter().any(|it| it.columns().is_empty());
+            item.predicates.retain(|it| !push_into_item(query, &item.columns, it, is_guarded));
         }
     }
 }
 
-/// Adds a predicate on the result of a UNION ALL to those arms that can test it in their WHERE.
-fn copy_into_arms(query: &mut Query, predicate: &Expr) {
-    let through = |outputs: &[Expr]| {
-        let mut copy = predicate.clone();
-        copy.substitute(&|column| outputs[column].clone());
-        let is_bare = |column: usize| matches!(outputs[column], Expr::Column(_));
-        predicate.columns().into_iter().all(is_bare).then_some(copy)
-    };
-    match query {
-        Query::Set { operator: SetOperator::Union, is_all: true, pair } => {
-            pair.iter_mut().for_each(|arm| copy_into_arms(arm, predicate));
+/// Returns the predicates on an item that its equalities with other items imply: `b.x = 1` from
+/// `a.x = 1 AND a.x = b.x`. A left join has them too, since WHERE rejects the other left rows.
+fn implied_values(item: &FromItem, predicates: &[Expr]) -> Vec<Expr> {
+    let mut implied = Vec::new();
+    for link in item.on.as_deref().unwrap_or(predicates) {
+        let Expr::Compare(Comparison::Equal, pair) = link else { continue };
+        let [Some(left), Some(right)] = pair.each_ref().map(stored_column) else { continue };
+        let (own, other) = match (item.columns.contains(&left), item.columns.contains(&right)) {
+            (true, false) => (&pair[0], right),
+            (false, true) => (&pair[1], left),
+            _ => continue,
+        };
+        for predicate in predicates {
+            let Some((operand, value)) = sought_value(predicate) else { continue };
+            if stored_column(operand) == Some(other) {
+                let pair = [own.clone(), value.clone()].into();
+                match predicate {
+                    Expr::Any(_, false, _) if !is_short_list(value) => {}
+                    Expr::Any(how, is_sorted, _) => implied.push(Expr::Any(*how, *is_sorted, pair)),
+                    _ => implied.push(Expr::Compare(Comparison::Equal, pair)),
+                }
+            }
         }
-        Query::Project(input, exprs) => {
-            through(exprs).into_iter().for_each(|copy| copy_into_arms(input, &copy));
-        }
-        Query::Select(select) if select.is_plain() && select.distinct.is_none() => {
-            select.from.tree.predicates.extend(through(&select.outputs));
-        }
-        _ => {}
     }
+    implied
+}
+
+fn is_short_list(array: &Expr) -> bool {
+    matches!(array, Expr::Array(_, elements) if elements.len() <= MAX_UNSORTED_VALUES)
+}
+
+/// Adds a predicate on an item's columns to its query, where that is safe. Returns whether all
+/// rows of the query then pass it.
+fn push_into_item(
+    query: &mut Query,
+    columns: &Range<usize>,
+    predicate: &Expr,
+    is_guarded: bool,
+) -> bool {
+    // An operation that may fail can also tell equal values apart, such as 1.0 and 1.00. With an
+    // outer value, one hash table could no longer serve all rows of the enclosing query.
+    if may_fail(predicate) || reads_outer(predicate) || is_volatile(predicate) {
+        return false;
+    }
+    // The guard of an operation such as `$1::int` may stay behind.
+    let is_operation = &mut |part: &Expr| {
+        matches!(part, Expr::Call(..) | Expr::Cast(..) | Expr::Fit(..)) && part.columns().is_empty()
+    };
+    if is_guarded && predicate.contains(is_operation) {
+        return false;
+    }
+    let mut own = predicate.clone();
+    own.substitute(&|column| Expr::Column(column - columns.start));
+    push_into(query, &own)
+}
+
+/// Adds a predicate on the result of a query to each WHERE within it that can test it.
+fn push_into(query: &mut Query, predicate: &Expr) -> bool {
+    match query {
+        Query::Set { pair, .. } => {
+            for arm in pair.iter_mut() {
+                push_into(arm, predicate);
+            }
+            // The planner knows the selectivity only from the predicate that stays.
+            false
+        }
+        Query::Project(input, exprs) => translate(predicate, &|column| exprs.get(column))
+            .is_some_and(|it| push_into(input, &it)),
+        Query::Select(select) if select.limit.is_none() && select.offset.is_none() => {
+            // An aggregate without keys returns a row even if WHERE rejects all.
+            if select.grouping.is_some() && predicate.columns().is_empty() {
+                return false;
+            }
+            let Some(own) = translate(predicate, &|column| common_value(select, column)) else {
+                return false;
+            };
+            // Nested joins could otherwise double the copies at each level.
+            if !select.from.tree.predicates.contains(&own) {
+                select.from.tree.predicates.push(own);
+            }
+            true
+        }
+        _ => false,
+    }
+}
+
+/// Returns an output as an expression over the wide row, if a predicate on it rejects only whole
+/// groups, partitions of windows and sets of duplicates.
+fn common_value(select: &Select, column: usize) -> Option<&Expr> {
+    let output = select.outputs.get(column)?;
+    let is_partition_key = |window: &Window| {
+        window.keys[..window.partition_keys].iter().any(|it| window.inputs[it.column] == *output)
+    };
+    let is_distinct_key = select.distinct.as_ref().is_none_or(|keys| keys.contains(&column));
+    if !is_distinct_key || !select.windows.iter().all(is_partition_key) {
+        return None;
+    }
+    select.column_source(output)
+}
+
+/// Replaces each column of a predicate by its source, if all those are bare columns.
+fn translate<'a>(predicate: &Expr, source: &dyn Fn(usize) -> Option<&'a Expr>) -> Option<Expr> {
+    if !predicate.columns().into_iter().all(|it| matches!(source(it), Some(Expr::Column(_)))) {
+        return None;
+    }
+    let mut own = predicate.clone();
+    own.substitute(&|column| source(column).expect("Each column has a source.").clone());
+    Some(own)
 }

@@ -13,7 +13,8 @@ use spanner_sql::{Database, Limits, Map, MemoryMap, Session, Sizes, Task};
 use crate::client::{connect, exchanges, run, wait};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: &[&str] = &[include_str!("../plans.txt"), include_str!("../orders.txt")];
+const TRANSCRIPTS: &[&str] =
+    &[include_str!("../plans.txt"), include_str!("../orders.txt"), include_str!("../views.txt")];
 
 /// A map that counts its reads, and the rows that they return.
 #[derive(Default)]
