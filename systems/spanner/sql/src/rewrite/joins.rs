@@ -25,7 +25,8 @@ fn add_items(nested: JoinTree, flat: &mut JoinTree) {
     flat.predicates.extend(simplify(nested.predicates));
     let below = flat.predicates.len();
     let has_left_join = nested.items.iter().any(|item| item.on.is_some());
-    for mut item in nested.items {
+    for item in nested.items {
+        let mut item = unwrap_right_side(item);
         match (item.on.take(), item.source) {
             (Some(on), source) => {
                 let item = FromItem { source, ..item };
@@ -43,6 +44,19 @@ fn add_items(nested: JoinTree, flat: &mut JoinTree) {
         }
     }
     flat.predicates[above..].rotate_left(below - above);
+}
+
+/// Replaces the right side of a left join by its only item, as that of a merged view. The view's
+/// predicates then come first in ON.
+fn unwrap_right_side(mut item: FromItem) -> FromItem {
+    while let (Some(on), Source::Join(inner)) = (&mut item.on, &mut item.source)
+        && inner.items.len() == 1
+    {
+        inner.predicates.append(on);
+        let on = Some(std::mem::take(&mut inner.predicates));
+        item = FromItem { on, ..inner.items.remove(0) };
+    }
+    item
 }
 
 /// Returns whether a predicate is never true if these columns are NULL.

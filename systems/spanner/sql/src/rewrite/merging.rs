@@ -25,6 +25,8 @@ struct Enclosing {
     tested: BTreeSet<usize>,
     /// Those of them in a condition that may fail.
     fallible: BTreeSet<usize>,
+    /// For each column, whether any of its expressions reads it.
+    used: Vec<bool>,
 }
 
 /// Merges all items that allow it. `readers` are further expressions over the wide row.
@@ -47,7 +49,7 @@ fn merge_next(select: &mut Select, readers: &mut [Expr]) -> bool {
     if !leaves(tree).iter().any(|it| matches!(it, Source::Query(Query::Select(_)))) {
         return false;
     }
-    let enclosing = Enclosing::of(tree);
+    let enclosing = Enclosing::of(tree, &select.from.used);
     let Some(item) = find_mergeable(tree, &enclosing) else { return false };
     let place = item.columns.clone();
     let mut captures = mem::take(&mut item.captures);
@@ -92,10 +94,11 @@ fn merge_next(select: &mut Select, readers: &mut [Expr]) -> bool {
     true
 }
 
-/// Skips the nullable sides of outer joins, where an output would not become NULL.
 fn find_mergeable<'a>(tree: &'a mut JoinTree, enclosing: &Enclosing) -> Option<&'a mut FromItem> {
-    tree.items.iter_mut().filter(|item| item.on.is_none()).find_map(|item| {
-        if is_mergeable(item, enclosing) {
+    tree.items.iter_mut().find_map(|item| {
+        if item.on.is_some() && !is_part_of_table(item, enclosing) {
+            return None;
+        } else if is_mergeable(item, enclosing) {
             return Some(item);
         }
         match &mut item.source {
@@ -103,6 +106,15 @@ fn find_mergeable<'a>(tree: &'a mut JoinTree, enclosing: &Enclosing) -> Option<&
             _ => None,
         }
     })
+}
+
+/// Returns whether an item is only some rows and columns of one table. No other one is merged into
+/// the right side of a left join, where a computed output would not become NULL.
+fn is_part_of_table(item: &FromItem, enclosing: &Enclosing) -> bool {
+    let Source::Query(Query::Select(inner)) = &item.source else { return false };
+    let mut outputs = inner.outputs.iter().zip(&enclosing.used[item.columns.clone()]);
+    matches!(leaves(&inner.from.tree)[..], [Source::Table(table)] if table.lock.is_none())
+        && outputs.all(|(output, is_used)| !is_used || matches!(output, Expr::Column(_)))
 }
 
 fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
@@ -161,12 +173,13 @@ fn is_harmless(inner: &Select, first_column: usize, enclosing: &Enclosing) -> bo
 }
 
 impl Enclosing {
-    fn of(tree: &mut JoinTree) -> Enclosing {
+    fn of(tree: &mut JoinTree, used: &[bool]) -> Enclosing {
         let mut enclosing = Enclosing {
             tables: leaves(tree).len(),
             has_volatile_predicate: has_volatile_predicate(tree),
             tested: BTreeSet::new(),
             fallible: BTreeSet::new(),
+            used: used.to_vec(),
         };
         for condition in exprs_of(tree) {
             enclosing.tested.extend(condition.columns());
