@@ -4,7 +4,8 @@
 //! column is `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree, where `~` is NULL. The other
 //! values come from the table's source, in order. With `NAME:TYPE@FUNCTION` the source gives the
 //! argument of a function, which runs only if a query reads the column. A table without a source is
-//! empty. A column whose true value is unknown is left out, and so refused.
+//! empty. A column whose true value is unknown is left out, and so refused. A `*` marks a key:
+//! the source computes only the rows with the values that a query seeks there.
 
 use std::sync::LazyLock;
 
@@ -41,6 +42,8 @@ pub struct SystemTable {
     pub columns: Vec<Column>,
     /// The columns that a function computes from their values, each with that function.
     pub computed: Vec<(usize, &'static str)>,
+    /// The columns by whose values its source can skip rows.
+    pub keys: Vec<usize>,
     /// The value of each column, if all rows agree.
     constants: Vec<Option<Value>>,
 }
@@ -102,13 +105,17 @@ impl SystemTable {
             properties: Properties::new(schema, SUPERUSER),
             columns: Vec::new(),
             computed: Vec::new(),
+            keys: Vec::new(),
             constants: Vec::new(),
         };
         for (place, field) in fields.iter().copied().enumerate() {
             let (name, rest) = field.split_once(':').expect("A column has a type.");
             let (ty, tail) = rest.split_at(rest.find(['=', '@']).unwrap_or(rest.len()));
             let ty = Type::from_name(ty).expect("The type exists.");
-            table.columns.push(Column::new(name, ty, -1));
+            if name.starts_with('*') {
+                table.keys.push(place);
+            }
+            table.columns.push(Column::new(name.trim_start_matches('*'), ty, -1));
             table.constants.push(tail.strip_prefix('=').map(|text| constant(ty, text)));
             table.computed.extend(tail.strip_prefix('@').map(|function| (place, function)));
         }

@@ -412,7 +412,7 @@ pub fn is_fixed(key: &Expr, predicates: &[Expr]) -> bool {
 }
 
 /// Returns the values to which the predicates limit a key.
-fn key_value(
+pub fn key_value(
     key: &Expr,
     predicates: &[&Expr],
     is_value: &dyn Fn(&Expr) -> bool,

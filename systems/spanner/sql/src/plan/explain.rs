@@ -263,7 +263,7 @@ fn kilobytes(bytes: u64) -> u64 {
 
 fn title(plan: &Plan) -> String {
     let name = match plan {
-        Plan::System(table) => return format!("Catalog Scan on {}", table.name),
+        Plan::System(scan) => return format!("Catalog Scan on {}", scan.table.name),
         Plan::Set(operator, ..) => return format!("{operator:?}"),
         Plan::Join(join) => {
             let method = match &join.method {

@@ -8,6 +8,7 @@ use spanner_values::{Comparison, Expr};
 use super::access::{Path, StoredTable, Wanted};
 use super::estimate::{Estimate, Estimator};
 use super::{Plan, Subqueries};
+use crate::catalog::SystemTable;
 use crate::logical::predicates::{contains, is_within, reads_outer};
 use crate::logical::{Capture, MAX_TABLES, SortKey};
 
@@ -29,6 +30,7 @@ pub struct Item {
     pub estimate: Estimate,
     /// Its rows before those predicates.
     pub all_rows: f64,
+    pub system: Option<&'static SystemTable>,
 }
 
 pub enum Input {

@@ -11,7 +11,7 @@ use super::dependence::Constancy;
 use super::estimate::Estimate;
 use super::items::{Input, Item, ItemSet, Planned, items_of, own_path};
 use super::order::{Goal, JoinSearch, Step};
-use super::{HashSide, Join, Method, Plan, Planner};
+use super::{HashSide, Join, Method, Plan, Planner, SystemScan};
 use crate::logical::predicates::{has_row_subquery, implied_equalities, is_within, reads_outer};
 use crate::logical::{FromItem, JoinTree, Query, Source};
 
@@ -74,6 +74,7 @@ impl Planner<'_> {
         let widened = |narrow, estimate| {
             (Input::Planned(Plan::Widen(narrow, columns.start, used.len()).into()), estimate)
         };
+        let mut system = None;
         let (input, estimate) = match source {
             Source::Table(source) => {
                 let table = self.stored_table(source, columns.clone());
@@ -89,7 +90,12 @@ impl Planner<'_> {
                 widened(plan.into(), estimate)
             }
             Source::Query(query) => {
-                let plan = self.query(query)?;
+                let mut plan = self.query(query)?;
+                if let Plan::System(SystemScan { table, .. }) = *plan {
+                    system = Some(table);
+                    let scan = SystemScan::new(table, &columns, &predicates, &self.subqueries);
+                    plan = Plan::System(scan).into();
+                }
                 let estimate = Estimate::assumed(&plan);
                 widened(plan, estimate)
             }
@@ -97,7 +103,8 @@ impl Planner<'_> {
             Source::FullJoin { pair, on } => planned(self.full_join(*pair, on, used)?),
         };
         let all_rows = estimate.rows;
-        let mut item = Item { input, columns, captures, on, predicates, estimate, all_rows };
+        let mut item =
+            Item { input, columns, captures, on, predicates, estimate, all_rows, system };
         item.estimate =
             estimate.filtered(item.estimator(&self.subqueries).joint_selectivity(&item.predicates));
         Ok(item)
@@ -187,25 +194,46 @@ impl Planner<'_> {
                 let captures = std::mem::take(&mut item.captures);
                 (Method::Lateral(captures), self.read(item, None, used, &Goal::ALL))
             }
-            _ => {
-                if item.outer_keys().is_empty() {
-                    // The hash table can then serve every run of a subquery.
-                    links.extend(item.predicates.extract_if(.., |it| reads_outer(it)));
-                }
-                let (own, estimate) = (item.columns.clone(), item.estimate);
-                let right = self.read(item, None, used, &Goal::ALL);
-                let mut method = self.hash_method(&right, estimate, &mut links, known, own, used);
-                if let (Method::Hash { side, is_narrowed, .. }, Plan::Scan(scan)) =
-                    (&mut method, &*right)
-                {
-                    *is_narrowed = step.is_narrowed && !side.keys.is_empty() && scan.lock.is_none();
-                }
-                (method, right)
-            }
+            _ => self.hash_join(item, &mut links, known, used, step),
         };
         let pair = [left.plan.into(), right];
         let join = Join { kind, pair, method, columns, condition: Expr::all_of(links) };
         Planned { plan: self.test_subqueries(Plan::Join(join.into()).filter(after), late), ..left }
+    }
+
+    /// Returns the method and the right side of a hash join, and removes its keys from the links.
+    fn hash_join(
+        &mut self,
+        mut item: Item,
+        links: &mut Vec<Expr>,
+        known: &[Range<usize>],
+        used: &[bool],
+        step: &Step,
+    ) -> (Method, Arc<Plan>) {
+        if item.outer_keys().is_empty() {
+            // The hash table can then serve every run of a subquery.
+            links.extend(item.predicates.extract_if(.., |it| reads_outer(it)));
+        }
+        let own = item.columns.clone();
+        let pairs = links.iter().filter_map(|it| key_pair(it, known, &own));
+        let system_key = pairs.map(|(key, _)| key).position(|key| item.has_system_key(&key));
+        let estimate = item.estimate;
+        let right = self.read(item, None, used, &Goal::ALL);
+        let mut method = self.hash_method(&right, estimate, links, known, own, used);
+        if let Method::Hash { side, is_narrowed, .. } = &mut method {
+            match (&*right, system_key) {
+                (Plan::Scan(scan), _) => {
+                    *is_narrowed = step.is_narrowed && !side.keys.is_empty() && scan.lock.is_none();
+                }
+                (Plan::Filter(..) | Plan::Widen(..), Some(place)) => {
+                    side.keys.swap(0, place);
+                    side.values.swap(0, place);
+                    *is_narrowed = true;
+                }
+                _ => {}
+            }
+        }
+        (method, right)
     }
 
     fn full_join(

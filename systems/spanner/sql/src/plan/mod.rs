@@ -7,7 +7,7 @@
 //!
 //! | step | file |
 //! |---|---|
-//! | each table gets a path | `access.rs` |
+//! | each table gets a path | `access.rs`, `system.rs` |
 //! | the items of a FROM clause get an order by cost | `order.rs`, `estimate.rs` |
 //! | under a LIMIT, an index may give the first keys of an order | `presort.rs` |
 //! | each join gets a method | `joins.rs` |
@@ -37,6 +37,7 @@ mod physical;
 mod presort;
 mod select;
 mod subqueries;
+mod system;
 
 use std::sync::Arc;
 
@@ -51,6 +52,7 @@ pub use explain::{Explanation, Profile};
 pub use order::MAX_NARROWING_ROWS;
 pub use physical::*;
 use subqueries::Subqueries;
+pub use system::SystemScan;
 
 struct Planner<'a> {
     environment: &'a Environment,
@@ -129,7 +131,7 @@ impl<'a> Planner<'a> {
             Query::Functions { calls, is_numbered } => {
                 Plan::Expand { input: Plan::Values(vec![Vec::new()]).into(), calls, is_numbered }
             }
-            Query::System(table) => Plan::System(table),
+            Query::System(table) => Plan::System(SystemScan { table, keys: Vec::new() }),
             Query::Project(input, exprs) => return Ok(Plan::project(self.query(*input)?, exprs)),
             Query::Discard(input) => {
                 Plan::Filter(self.query(*input)?, Expr::Constant(false.into(), Type::Bool))

@@ -288,6 +288,10 @@ impl<'a> JoinSearch<'a> {
             && item.estimate.cost >= MIN_NARROWED_COST
             && left_rows < MAX_NARROWING_ROWS as f64
             && left_rows * equalities <= 0.5;
+        let is_by_key = |link: &&Expr| match link {
+            Expr::Compare(Comparison::Equal, pair) => pair.iter().any(|it| item.has_system_key(it)),
+            _ => false,
+        };
         let (cost, startup) = match lookup {
             Some((table, path)) => {
                 let factor = if path.is_secondary() { SECONDARY_LOOKUP_FACTOR } else { 1.0 };
@@ -296,6 +300,10 @@ impl<'a> JoinSearch<'a> {
             }
             None if is_narrowed => {
                 let build = item.estimate.cost + pairs * equalities * HASH_COST;
+                (build + left_rows + pairs * equalities, build)
+            }
+            None if links.iter().any(is_by_key) => {
+                let build = build * (left_rows * equalities).min(1.0);
                 (build + left_rows + pairs * equalities, build)
             }
             None if item.captures.is_empty() => (hashed, build),

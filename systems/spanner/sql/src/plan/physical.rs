@@ -7,7 +7,7 @@ use spanner_values::Expr;
 
 use super::access::Scan;
 use super::estimate::Estimate;
-use crate::catalog::SystemTable;
+use super::system::SystemScan;
 use crate::logical::{self, Capture, Grouping, Locking, Sharing, SortKey, SubqueryKind, Window};
 use crate::statistics::PlanBasis;
 
@@ -27,7 +27,7 @@ pub struct PhysicalPlan {
 pub enum Plan {
     Values(Vec<Vec<Expr>>),
     Scan(Scan),
-    System(&'static SystemTable),
+    System(SystemScan),
     /// Moves each row to its columns of a wide row with this width.
     Widen(Arc<Plan>, usize, usize),
     Filter(Arc<Plan>, Expr),
@@ -91,8 +91,8 @@ pub enum Method {
         side: HashSide,
         /// Whether the table also serves later runs of the join.
         is_kept: bool,
-        /// Whether few left rows are expected, so that the replicas can drop the right rows
-        /// without one of their first keys.
+        /// Whether few left rows are expected, so that the replicas or a system table can drop
+        /// the right rows without one of their first keys.
         is_narrowed: bool,
     },
     /// Reads an index of the right side for a batch of left rows in one call, until the hash table

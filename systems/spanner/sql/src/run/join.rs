@@ -133,10 +133,13 @@ impl Operator {
         }
         let mut keys = Vec::new();
         for row in &*rows {
-            // Only integers are sure to fit in a filter.
+            // Only integers are sure to fit in the filter of a replica.
             match context.try_key(&side.values[..1], row).as_deref() {
                 Some([Value::Null]) => {}
                 Some([key @ Value::Int(_)]) => keys.push(key.clone()),
+                Some([key @ Value::Text(_)]) if !matches!(*side.plan, Plan::Scan(_)) => {
+                    keys.push(key.clone());
+                }
                 _ => return Ok(None),
             }
         }

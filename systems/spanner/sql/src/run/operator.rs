@@ -282,8 +282,9 @@ impl Operator {
                 context.sequences.expected = 1;
                 self.is_done = self.count + want >= rows.len();
             }
-            Plan::System(table) => {
-                self.output = context.system_rows(table).await?.into();
+            Plan::System(scan) => {
+                let predicate = self.scan.first_predicate.take();
+                self.output = context.system_rows(scan, predicate).await?.into();
                 self.is_done = true;
             }
             Plan::Shared(Sharing { slot, .. }, _) | Plan::Working(slot) => {
@@ -317,6 +318,12 @@ impl Operator {
     }
 
     async fn transform(&mut self, plan: &Plan, context: &mut Context, want: usize) -> Result<()> {
+        if let Some(mut predicate) = self.scan.first_predicate.take() {
+            if let Plan::Widen(_, offset, _) = plan {
+                predicate.substitute(&|column| Expr::Column(column - offset));
+            }
+            self.inputs[0].scan.first_predicate = Some(predicate);
+        }
         // A selective filter asks for more rows each time, so it needs few calls.
         let is_selective = matches!(plan, Plan::Filter(..));
         let rows =

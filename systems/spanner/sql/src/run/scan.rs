@@ -42,7 +42,7 @@ pub struct ScanState {
     /// In a union, the number of arms that have begun, and the keys of their rows so far.
     arms: usize,
     seen: HashSet<Bytes>,
-    /// A further predicate for the replicas, until the scan begins.
+    /// A further predicate for the replicas or a system table, until the scan begins.
     pub(super) first_predicate: Option<Expr>,
     /// Rows that its reader has given back. Only the scan's columns may have values.
     pub(super) spare: Vec<Row>,

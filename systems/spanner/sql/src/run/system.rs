@@ -1,16 +1,39 @@
 //! Reads the system's tables, and runs the functions of the catalog that read stored data.
 
-use spanner_values::{Result, Row, Value, error, fail};
+use spanner_values::{Error, Expr, Result, Row, Value, error, fail};
 
 use super::Context;
-use crate::catalog::{Class, Namespace, Relation, Scope, SystemTable, index_prefix, privilege};
+use super::scan::is_data_error;
+use crate::catalog::{Class, Namespace, Relation, Scope, index_prefix, privilege};
+use crate::logical::predicates::{sought_value, stored_column};
+use crate::plan::SystemScan;
 use crate::store::{Access, Cursor, prefix_span};
-use crate::system::{self, SessionView};
+use crate::system::{self, SessionView, Sought};
 
 impl Context {
-    pub(super) async fn system_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
+    /// Returns the rows of a read, and perhaps others. A join may add a predicate on a key.
+    pub(super) async fn system_rows(
+        &mut self,
+        scan: &SystemScan,
+        predicate: Option<Expr>,
+    ) -> Result<Vec<Row>> {
+        let table = scan.table;
         if table.needs_survey() {
             return Box::pin(self.surveyed_rows(table)).await;
+        }
+        let mut sought = Sought::default();
+        for (place, wanted) in &scan.keys {
+            match self.key_values(wanted, &[]).await {
+                Ok(values) => sought.add(&table.columns[*place].name, values),
+                // The filter raises it again, unless an earlier condition rejects all rows.
+                Err(error) if is_data_error(&error) || is_name_error(&error) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        if let Some((key, Expr::Constant(values, _))) = predicate.as_ref().and_then(sought_value)
+            && let Some(place) = stored_column(key)
+        {
+            sought.add(&table.columns[place].name, values.elements().iter().cloned());
         }
         let catalog = self
             .frame
@@ -20,7 +43,7 @@ impl Context {
         let show = |name: &str| self.show(name).unwrap_or_default();
         let session =
             SessionView { settings: &self.settings, show: &show, rows: &self.frame.session };
-        Ok(table.rows(&self.namespace_in(&catalog), &session))
+        Ok(table.rows(&self.namespace_in(&catalog), &session, &sought))
     }
 
     /// Calls a function of the catalog, whose arguments are not NULL.
@@ -72,6 +95,11 @@ impl Context {
         }
         Ok(bytes.into())
     }
+}
+
+/// Returns whether an error is due to a name, as in a cast to `regclass`.
+fn is_name_error(error: &Error) -> bool {
+    error.code.starts_with("42") || error.code.starts_with("3F")
 }
 
 /// Returns the prefixes of the keys that a function of sizes counts. A primary key has none of its

@@ -2,7 +2,7 @@
 
 use spanner_values::{Row, Value};
 
-use super::{Names, classes};
+use super::{Names, Sought, classes};
 use crate::catalog::{Check, ForeignKey, Index, Object, Properties, Table, Timing, Trigger};
 
 pub struct Constraint<'a> {
@@ -44,8 +44,9 @@ pub fn all(names: &Names) -> impl Iterator<Item = Constraint<'_>> {
     of_tables.chain(of_domains)
 }
 
-pub fn rows(names: &Names) -> Vec<Row> {
-    all(names).map(|it| it.row(names)).collect()
+pub fn rows(names: &Names, sought: &Sought) -> Vec<Row> {
+    let is_sought = |it: &Constraint| sought.allows("conrelid", it.table().map_or(0, |it| it.oid));
+    all(names).filter(is_sought).map(|it| it.row(names)).collect()
 }
 
 impl<'a> Constraint<'a> {

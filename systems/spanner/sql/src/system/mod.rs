@@ -35,6 +35,7 @@ mod privileges;
 mod relations;
 mod routines;
 mod session;
+mod sought;
 mod standard;
 mod triggers;
 mod types;
@@ -42,6 +43,7 @@ mod view_lines;
 
 pub use functions::call;
 pub use session::{SessionRows, SessionView};
+pub use sought::Sought;
 use spanner_values::Row;
 
 use crate::catalog::{Namespace, SystemTable};
@@ -49,13 +51,13 @@ use crate::catalog::{Namespace, SystemTable};
 type Names = std::sync::Arc<Namespace>;
 
 impl SystemTable {
-    /// Returns the rows that a session sees.
-    pub fn rows(&self, names: &Names, session: &SessionView) -> Vec<Row> {
+    /// Returns the rows that a session sees, without some that are not sought.
+    pub fn rows(&self, names: &Names, session: &SessionView, sought: &Sought) -> Vec<Row> {
         self.complete(match self.name {
-            "pg_class" => relations::classes(names),
-            "pg_attribute" => return columns::attributes(self, names),
-            "pg_attrdef" => relations::defaults(names),
-            "pg_index" => relations::indexes(names),
+            "pg_class" => relations::classes(names, sought),
+            "pg_attribute" => return columns::attributes(self, names, sought),
+            "pg_attrdef" => relations::defaults(names, sought),
+            "pg_index" => relations::indexes(names, sought),
             "pg_sequence" => relations::sequences(names),
             "pg_rewrite" => names.queries().map(|it| row![it.oid, it.oid]).collect(),
             "pg_inherits" => partitions::links(names),
@@ -63,16 +65,16 @@ impl SystemTable {
             "pg_matviews" => relations::materialized_views(names),
             "pg_tables" => relations::named_tables(names),
             "pg_views" => relations::named_views(names),
-            "pg_indexes" => relations::named_indexes(names),
+            "pg_indexes" => relations::named_indexes(names, sought),
             "pg_sequences" => relations::named_sequences(names),
             "pg_stat_all_tables" | "pg_statio_all_tables" => relations::counted_tables(names, true),
             "pg_stat_user_tables" | "pg_statio_user_tables" => {
                 relations::counted_tables(names, false)
             }
             "pg_stat_all_indexes" | "pg_stat_user_indexes" => relations::counted_indexes(names),
-            "pg_constraint" => constraints::rows(names),
+            "pg_constraint" => constraints::rows(names, sought),
             "pg_depend" => dependencies::rows(names),
-            "pg_type" => types::rows(names),
+            "pg_type" => types::rows(names, sought),
             "pg_enum" => types::labels(names),
             "pg_proc" => [vec![built_in::lower()], routines::rows(names)].concat(),
             "pg_cast" => built_in::casts(),
@@ -100,13 +102,13 @@ impl SystemTable {
             "pg_prepared_statements" => session.rows.statements.clone(),
             "information_schema_catalog_name" => vec![row![standard::database(names)]],
             "schemata" => standard::schemas(names),
-            "tables" => standard::tables(names),
-            "columns" => return columns::standard_columns(self, names),
+            "tables" => standard::tables(names, sought),
+            "columns" => return columns::standard_columns(self, names, sought),
             "views" => standard::views(names),
             "sequences" => standard::sequences(names),
             "table_privileges" => standard::table_privileges(names),
-            "table_constraints" => standard::table_constraints(names),
-            "key_column_usage" => standard::key_columns(names),
+            "table_constraints" => standard::table_constraints(names, sought),
+            "key_column_usage" => standard::key_columns(names, sought),
             "constraint_column_usage" => standard::constrained_columns(names),
             "referential_constraints" => standard::foreign_keys(names),
             "routines" => routines::standard_routines(names),

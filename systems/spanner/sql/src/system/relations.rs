@@ -8,10 +8,10 @@ use super::classes::{self, Class, default, indexed_column};
 use super::definitions::{index_definition, view_definition};
 use super::privileges::acl;
 use super::types::{HEAP, Storage, column_collation, method_oid, operator_class};
-use super::{Names, partitions};
+use super::{Names, Sought, partitions};
 use crate::catalog::{Column, Index, Key, Table, privilege};
 
-pub fn classes(names: &Names) -> Vec<Row> {
+pub fn classes(names: &Names, sought: &Sought) -> Vec<Row> {
     let with_keys = tables_with_triggers(names);
     let parents = BTreeSet::from_iter(classes::of_users(names).filter_map(|it| it.parent()));
     let describe = |class: Class| {
@@ -59,7 +59,8 @@ pub fn classes(names: &Names) -> Vec<Row> {
             table.and_then(|it| partitions::bound_text(names, it)),
         ]
     };
-    classes::all(names).map(describe).collect()
+    let is_sought = |it: &Class| sought.allows("oid", it.oid) && sought.allows("relname", it.name);
+    classes::all(names).filter(is_sought).map(describe).collect()
 }
 
 pub fn attributes<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -> Vec<Row> {
@@ -77,15 +78,18 @@ pub fn attributes<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -
     rows
 }
 
-pub fn defaults(names: &Names) -> Vec<Row> {
+pub fn defaults(names: &Names, sought: &Sought) -> Vec<Row> {
     let describe = |(oid, table, place, text): (u32, &Table, usize, &str)| {
         row![oid, table.oid, place + 1, text]
     };
-    classes::defaults(names).map(describe).collect()
+    classes::defaults(names).filter(|it| sought.allows("adrelid", it.1.oid)).map(describe).collect()
 }
 
-pub fn indexes(names: &Names) -> Vec<Row> {
-    names.indexes().map(|(table, index)| index_row(names, table, index)).collect()
+pub fn indexes(names: &Names, sought: &Sought) -> Vec<Row> {
+    let found = names.indexes().filter(|(table, index)| {
+        sought.allows("indrelid", table.oid) && sought.allows("indexrelid", index.oid)
+    });
+    found.map(|(table, index)| index_row(names, table, index)).collect()
 }
 
 pub fn sequences(names: &Names) -> Vec<Row> {
@@ -121,8 +125,9 @@ pub fn materialized_views(names: &Names) -> Vec<Row> {
     classes::of_users(names).filter_map(describe).collect()
 }
 
-pub fn named_indexes(names: &Names) -> Vec<Row> {
-    let rows = names.indexes().map(|(table, index)| {
+pub fn named_indexes(names: &Names, sought: &Sought) -> Vec<Row> {
+    let found = names.indexes().filter(|(table, _)| sought.allows("tablename", &table.name));
+    let rows = found.map(|(table, index)| {
         let schema = names.catalog.object_name(table.properties.schema);
         row![schema, &table.name, &index.name, index_definition(names, table, index, false)]
     });

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use spanner_values::{Row, Type, Value};
 
-use super::Names;
 use super::classes::{self, Class, default};
 use super::constraints::{self, Constraint, Rule, action_name};
 use super::definitions::{constraint_definition, expression, view_definition};
+use super::{Names, Sought};
 use crate::bind::{Binder, neutral_environment};
 use crate::catalog::{
     Column, EVERYONE, Kind, Properties, Relation, Securable, Sequence, Table, Timing, privilege,
@@ -29,7 +29,7 @@ pub fn schemas(names: &Names) -> Vec<Row> {
     shown.map(|it| row![database(names), &it.name, owner(&it.properties)]).collect()
 }
 
-pub fn tables(names: &Names) -> Vec<Row> {
+pub fn tables(names: &Names, sought: &Sought) -> Vec<Row> {
     let describe = |it: Class| {
         let kind = match it.kind {
             _ if names.catalog.is_temporary(it.properties) => "LOCAL TEMPORARY",
@@ -42,7 +42,7 @@ pub fn tables(names: &Names) -> Vec<Row> {
         ]
         .concat()
     };
-    shown_tables(names).map(describe).collect()
+    shown_tables(names).filter(|it| sought.allows("table_name", it.name)).map(describe).collect()
 }
 
 pub fn columns<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -> Vec<Row> {
@@ -133,9 +133,10 @@ pub fn table_privileges(names: &Names) -> Vec<Row> {
     rows
 }
 
-pub fn table_constraints(names: &Names) -> Vec<Row> {
+pub fn table_constraints(names: &Names, sought: &Sought) -> Vec<Row> {
+    let is_sought = |table: &Table| sought.allows("table_name", &table.name);
     let mut rows = Vec::new();
-    for (it, table) in shown_constraints(names) {
+    for (it, table) in shown_constraints(names).filter(|it| is_sought(it.1)) {
         let facts = row![
             it.kind().1,
             word(it.timing() != Timing::NotDeferrable),
@@ -149,7 +150,7 @@ pub fn table_constraints(names: &Names) -> Vec<Row> {
             [path(names, &table.properties, it.name), table_path(names, table), facts].concat(),
         );
     }
-    for (name, table, _) in not_null_checks(names) {
+    for (name, table, _) in not_null_checks(names).filter(|it| is_sought(it.1)) {
         let facts = row!["CHECK", "NO", "NO", Value::Null];
         rows.push(
             [path(names, &table.properties, &name), table_path(names, table), facts].concat(),
@@ -158,9 +159,10 @@ pub fn table_constraints(names: &Names) -> Vec<Row> {
     rows
 }
 
-pub fn key_columns(names: &Names) -> Vec<Row> {
+pub fn key_columns(names: &Names, sought: &Sought) -> Vec<Row> {
     let mut rows = Vec::new();
-    for (it, table) in shown_constraints(names).filter(|it| !matches!(it.0.rule, Rule::Check(_))) {
+    let found = shown_constraints(names).filter(|it| sought.allows("table_name", &it.1.name));
+    for (it, table) in found.filter(|it| !matches!(it.0.rule, Rule::Check(_))) {
         let start = [path(names, &table.properties, it.name), table_path(names, table)].concat();
         for (place, column) in it.columns(names).into_iter().enumerate() {
             let in_parent = || {

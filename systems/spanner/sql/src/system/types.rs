@@ -4,10 +4,10 @@ use std::sync::LazyLock;
 
 use spanner_values::{Collation, Row, Type, Value};
 
-use super::Names;
 use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
 use super::privileges::acl;
+use super::{Names, Sought};
 use crate::catalog::layout::TABLES;
 use crate::catalog::{
     CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE,
@@ -93,7 +93,7 @@ impl Storage {
     }
 }
 
-pub fn rows(names: &Names) -> Vec<Row> {
+pub fn rows(names: &Names, sought: &Sought) -> Vec<Row> {
     let system = Properties::new(PG_CATALOG, SUPERUSER);
     let built_in = Type::all().chain(Type::all().filter_map(Type::array));
     let (of_citext, built_in): (Vec<Type>, Vec<Type>) =
@@ -130,10 +130,16 @@ pub fn rows(names: &Names) -> Vec<Row> {
             _ => {}
         }
     }
-    for relation in names.relations().filter(|it| !matches!(it, Relation::Sequence(_))) {
-        rows.extend(row_types(relation.identity(), relation.properties()));
+    let of_users = names.relations().filter(|it| !matches!(it, Relation::Sequence(_)));
+    let of_users = of_users.map(|it| (it.identity(), it.properties()));
+    let of_system = TABLES.iter().map(|it| ((it.name, it.oid), &it.properties));
+    for ((name, class), properties) in of_users.chain(of_system) {
+        let oid = row_type_oid(class);
+        if sought.allows("oid", oid) || sought.allows("oid", TypeOid::new(oid).array()) {
+            rows.extend(row_types((name, class), properties));
+        }
     }
-    rows.extend(TABLES.iter().flat_map(|it| row_types((it.name, it.oid), &it.properties)));
+    rows.retain(|row| sought.allows("oid", row[0].int()));
     rows
 }
 

@@ -1,5 +1,6 @@
 //! The work of plans, in the calls that they make and the rows that those return.
 
+mod catalog;
 mod scripts;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
