@@ -66,6 +66,18 @@ BOUNDS = [
     "3 FOLLOWING", "UNBOUNDED FOLLOWING",
 ]
 EXCLUSIONS = ["", "", " EXCLUDE CURRENT ROW", " EXCLUDE GROUP", " EXCLUDE TIES"]
+# Queries with the columns of a table. Conditions and join keys may move into some of them.
+DERIVED = [
+    "SELECT * FROM {rows}",
+    "SELECT id, a, coalesce(b, 0) b, n, s, d, true f FROM {rows}",
+    "SELECT id, a, (SELECT count(*) FROM t1 WHERE t1.a = own.id) b, n, s, d, f FROM {rows}",
+    "SELECT min(id) id, a, count(*) b, max(n) n, s, min(d) d, f FROM {rows} GROUP BY a, s, f",
+    "SELECT id, a, count(*) OVER (PARTITION BY a, f) b, n, s, d, f FROM {rows}",
+    "SELECT DISTINCT ON (a) * FROM {rows} ORDER BY a, id, b, n, s, d, f",
+    "SELECT * FROM {rows} ORDER BY id DESC, a, b, n, s, d, f LIMIT 6",
+    "SELECT * FROM {rows} UNION SELECT * FROM t1",
+    "SELECT * FROM t2 EXCEPT ALL SELECT * FROM {rows}",
+]
 OPERATORS = ["=", "=", "<>", "<", "<=", ">", ">="]
 
 
@@ -102,7 +114,11 @@ class Generator(random.Random):
 
     def source(self):
         self.aliases += 1
-        return self.choice(TABLES), f"r{self.aliases}"
+        table, alias = self.choice(TABLES), f"r{self.aliases}"
+        if self.random() < 0.25:
+            where = self.choice(["", f" WHERE {self.condition(['own'], 0)}"])
+            table = f"({self.choice(DERIVED).format(rows=f'{table} own{where}')})"
+        return table, alias
 
     def condition(self, scope, depth=1):
         """Returns a condition that an index can often serve."""
