@@ -18,6 +18,15 @@ POLYMORPHIC |= {"anyarray": "_int4", "anycompatiblearray": "_int4"}
 FUNCTIONS = "SELECT proname, proargtypes::oid[] FROM pg_proc WHERE pronamespace = 11"
 OPERATORS = "SELECT oprname, array_remove(ARRAY[oprleft, oprright], 0) FROM pg_operator"
 
+# Each row that Synod returns for these queries must be one of PostgreSQL's.
+LISTINGS = [
+    """SELECT oid, oid::regprocedure::text, prolang, procost, prokind, proleakproof, proisstrict,
+    proretset, provolatile, proparallel, pronargs, pronargdefaults, prorettype, proargtypes::text,
+    proargnames::text, prosrc FROM pg_proc WHERE pronamespace = 11""",
+    """SELECT typname, typinput::text, typoutput::text, typreceive::text, typsend::text
+    FROM pg_type WHERE oid < 10000""",
+]
+
 INT8 = 20
 
 # The known differences: PostgreSQL's SQLSTATE and Synod's response, with a pattern for the calls.
@@ -63,6 +72,10 @@ def main(own_port, peer_port):
         refused += found == "0A000"
         if not is_allowed(text, found, expected):
             print(f"{text}: Synod {found}, PostgreSQL {expected}")
+            wrong += 1
+    for text in LISTINGS:
+        for row in set(own.execute(text)) - set(peer.execute(text)):
+            print(f"PostgreSQL does not list {row}")
             wrong += 1
     shown = 0
     for (name,) in peer.execute("SELECT name FROM pg_settings").fetchall():

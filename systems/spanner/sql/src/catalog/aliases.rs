@@ -1,7 +1,5 @@
 //! The names that `regclass` and the other aliases of `oid` stand for.
 
-use std::sync::LazyLock;
-
 use spanner_syntax::ast::Name;
 use spanner_syntax::{parse_name, parse_signature, parse_type, parse_type_among};
 use spanner_values::{
@@ -10,18 +8,9 @@ use spanner_values::{
 
 use super::layout::{self, SystemTable};
 use crate::catalog::{
-    Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, TRIGGER_TYPE, TypeOid, row_type_oid,
+    Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, Procedure, TRIGGER_TYPE, TypeOid,
+    row_type_oid,
 };
-
-/// The only built-in function with a known signature. Rails finds the types of arrays by it.
-const ARRAY_INPUT: &str = "array_in(cstring,oid,integer)";
-
-/// The functions that a `regproc` in a system table can name, with PostgreSQL's OIDs.
-static PROCEDURES: LazyLock<Vec<(&str, u32)>> = LazyLock::new(|| {
-    let pairs =
-        include_str!("procedures.txt").split_whitespace().filter_map(|it| it.split_once('='));
-    pairs.map(|(name, oid)| (name, oid.parse().expect("It is a number."))).collect()
-});
 
 impl Names for Namespace {
     fn partition_ancestors(&self, oid: u32) -> Vec<u32> {
@@ -32,7 +21,9 @@ impl Names for Namespace {
         match ty {
             _ if text == "-" => return Ok(0),
             Type::Regtype => return self.type_oid(text),
-            Type::Regprocedure if let Some(oid) = array_input(text) => return Ok(oid),
+            Type::Regprocedure if let Some(oid) = self.built_in_with_signature(text) => {
+                return Ok(oid);
+            }
             Type::Regprocedure => return self.routine_oid(text, true),
             _ => {}
         }
@@ -44,7 +35,7 @@ impl Names for Namespace {
                 Some(role) => Ok(role.oid),
                 None => fail!(UNDEFINED_OBJECT, "role \"{bare}\" does not exist"),
             },
-            Type::Regproc => procedure(bare).map_or_else(|| self.routine_oid(text, false), Ok),
+            Type::Regproc => self.routine_oid(text, false),
             _ => match self.system_table(&name) {
                 Some(table) => Ok(table.oid),
                 None => Namespace::find(self, &name).map(|it| it.1),
@@ -66,9 +57,7 @@ impl Names for Namespace {
                 if is_unique { self.name_of(oid) } else { self.catalog.qualified_name(oid) }
             }
             (Type::Regprocedure, Some(Class::Routine(_))) => Some(self.signature_of(object?)),
-            (Type::Regprocedure, _) if procedure("array_in") == Some(oid) => {
-                Some(ARRAY_INPUT.into())
-            }
+            (Type::Regprocedure, _) => Some(Procedure::with_oid(oid)?.signature(self)),
             (Type::Regtype, _) if oid == TRIGGER_TYPE => Some("trigger".into()),
             (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
             (Type::Regtype, _) if let Some(table) = layout::with_row_type(oid) => {
@@ -82,7 +71,7 @@ impl Names for Namespace {
             }
             (Type::Regtype, _) if let Some(name) = self.citext_name(oid) => Some(name),
             (Type::Regtype, _) => Type::from_oid(oid).map(|ty| self.built_in_name(ty)),
-            (Type::Regproc, _) => PROCEDURES.iter().find(|it| it.1 == oid).map(|it| it.0.into()),
+            (Type::Regproc, _) => Some(Procedure::with_oid(oid)?.unique_name()),
             (Type::Regclass, None) => match layout::with_oid(oid) {
                 Some(table) => Some(self.visible_name(table)),
                 None => self.name_of(oid),
@@ -138,6 +127,15 @@ impl Namespace {
     }
 
     /// Returns the OID of a user's routine, whose name has the types of its inputs or none.
+    /// Returns the OID of a built-in function, if a text spells its types as `regprocedure` does.
+    fn built_in_with_signature(&self, text: &str) -> Option<u32> {
+        let text =
+            text.replace(", ", ",").replace("int4,", "integer,").replace("int4)", "integer)");
+        let text = text.strip_prefix("pg_catalog.").unwrap_or(&text);
+        let mut all = Procedure::named(text.split_once('(')?.0.trim_matches('"')).iter();
+        all.find(|it| it.signature(self) == text).map(|it| it.oid)
+    }
+
     fn routine_oid(&self, text: &str, has_types: bool) -> Result<u32> {
         let signature = parse_signature(text)?;
         let bare = &signature.name.name;
@@ -148,9 +146,16 @@ impl Namespace {
             Ok(found) => Ok(found.oid),
             Err(error)
                 if error.code == code::UNDEFINED_FUNCTION
+                    && signature.name.schema.as_ref().is_none_or(|it| it == "pg_catalog")
                     && (is_in_postgres(bare) || !overloads(bare).is_empty()) =>
             {
-                Err(Error::unsupported("the OID of a built-in function"))
+                match Procedure::named(bare) {
+                    [only] if !has_types => Ok(only.oid),
+                    [_, _, ..] if !has_types => {
+                        fail!(AMBIGUOUS_FUNCTION, "more than one function named \"{bare}\"")
+                    }
+                    _ => Err(Error::unsupported("the OID of this built-in function")),
+                }
             }
             Err(error) => Err(error),
         }
@@ -195,15 +200,4 @@ impl Namespace {
             }
         }
     }
-}
-
-/// Returns the OID of [`ARRAY_INPUT`], if a text is its signature.
-fn array_input(text: &str) -> Option<u32> {
-    let text = text.replace(", ", ",").replace("int4", "integer");
-    let is_meant = text.strip_prefix("pg_catalog.").unwrap_or(&text) == ARRAY_INPUT;
-    if is_meant { procedure("array_in") } else { None }
-}
-
-pub fn procedure(name: &str) -> Option<u32> {
-    PROCEDURES.iter().find(|it| it.0 == name).map(|it| it.1)
 }

@@ -1,14 +1,14 @@
-//! The few built-in functions and casts that the catalog lists.
+//! The built-in functions and the few casts that the catalog lists.
 //!
 //! Rails compares a column without regard to case only if it finds `lower` for the column's type,
 //! or for the target of one of its casts.
 
 use spanner_values::{Row, Type, Value};
 
+use super::Sought;
 use super::routines::INTERNAL_LANGUAGE;
-use crate::catalog::{PG_CATALOG, SUPERUSER};
+use crate::catalog::{PG_CATALOG, PROCEDURES, Procedure, SUPERUSER};
 
-const LOWER: u32 = 870;
 const FIRST_CAST: u32 = 10_125;
 
 /// The other string types, each with the OID of the function that makes it a `text`, or 0.
@@ -24,12 +24,21 @@ pub fn casts() -> Vec<Row> {
     CASTS_TO_TEXT.into_iter().zip(FIRST_CAST..).map(describe).collect()
 }
 
-/// Returns the row of `lower(text)` in `pg_proc`.
-pub fn lower() -> Row {
+/// Returns the rows of the built-in functions in `pg_proc`.
+pub fn functions(sought: &Sought) -> Vec<Row> {
     let none = || Value::Null;
-    let text = Type::Text.oid();
-    let identity = row![LOWER, "lower", PG_CATALOG, SUPERUSER, INTERNAL_LANGUAGE];
-    let options = row![1.0, 0.0, 0, "f", false, false, true, false, "i", "s"];
-    let signature = row![1, 0, text, vec![Value::from(text)], none(), none(), none(), none()];
-    [identity, options, signature, row!["lower", none(), none(), none()]].concat()
+    let describe = |it: &Procedure| {
+        let identity = row![it.oid, it.name, PG_CATALOG, SUPERUSER, INTERNAL_LANGUAGE];
+        let kind = row![1.0, 0.0, 0, "f", false];
+        let options = row![it.is_leakproof, it.is_strict, false, it.volatility, it.parallel];
+        let types = Vec::from_iter(it.parameters.iter().map(|oid| Value::from(*oid)));
+        let signature = row![types.len(), 0, it.result, types, none(), none(), none(), none()];
+        [identity, kind, options, signature, row![it.source, none(), none(), none()]].concat()
+    };
+    let is_sought = |it: &&Procedure| {
+        sought.allows("oid", it.oid)
+            && sought.allows("proname", it.name)
+            && sought.allows("pronamespace", PG_CATALOG)
+    };
+    PROCEDURES.iter().filter(is_sought).map(describe).collect()
 }

@@ -10,7 +10,7 @@ use super::objects::{class_of, comment};
 use super::privileges::{default_acl, has_privilege};
 use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
 use crate::catalog::layout::{self, class};
-use crate::catalog::{FIRST_OID, Relation, Table, TypeOid};
+use crate::catalog::{FIRST_OID, Procedure, Relation, Table, TypeOid};
 use crate::settings::Settings;
 
 const VERSION: &str = concat!("PostgreSQL 15.0 (Synod spanner ", env!("CARGO_PKG_VERSION"), ")");
@@ -52,6 +52,7 @@ pub fn call(
             Some(table) => names.shows(table).into(),
             None => names.is_visible(oid).into(),
         },
+        ("pg_function_is_visible", _) if Procedure::with_oid(oid).is_some() => true.into(),
         ("pg_function_is_visible", _) => {
             let found = names.catalog.object(oid).filter(|it| it.routine().is_some());
             found.map(|it| names.is_routine_visible(it)).into()

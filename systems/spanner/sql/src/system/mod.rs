@@ -76,7 +76,7 @@ impl SystemTable {
             "pg_depend" => dependencies::rows(names),
             "pg_type" => types::rows(names, sought),
             "pg_enum" => types::labels(names),
-            "pg_proc" => [vec![built_in::lower()], routines::rows(names)].concat(),
+            "pg_proc" => [built_in::functions(sought), routines::rows(names)].concat(),
             "pg_cast" => built_in::casts(),
             "pg_available_extensions" => objects::available_extensions(names),
             "pg_language" => routines::languages(),

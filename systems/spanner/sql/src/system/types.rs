@@ -248,8 +248,8 @@ fn class_input(ty: Type) -> Type {
 /// Describes the type of a relation's rows, and that of their arrays.
 fn row_types((name, class): (&str, u32), properties: &Properties) -> [Row; 2] {
     let oid = row_type_oid(class);
-    let own =
-        row!["c", "C", false, class, 0, TypeOid::new(oid).array(), procedure("record_in"), "d"];
+    let kind = row!["c", "C", false, class, 0, TypeOid::new(oid).array()];
+    let own = [kind, io_functions("record_", "record_"), row!["d"]].concat();
     [derived_row((name, oid), properties, own, 0), array_row((name, oid), properties, "d", 0)]
 }
 
@@ -260,7 +260,8 @@ fn array_row(
     alignment: &str,
     collation: u32,
 ) -> Row {
-    let own = row!["b", "A", false, 0, oid, 0, procedure("array_in"), alignment];
+    let kind = row!["b", "A", false, 0, oid, 0];
+    let own = [kind, io_functions("array_", "array_"), row![alignment]].concat();
     derived_row((&format!("_{name}"), TypeOid::new(oid).array()), properties, own, collation)
 }
 
@@ -279,24 +280,30 @@ fn type_row(
     ty: Type,
     domain: Option<(u32, &Column)>,
 ) -> Row {
-    let own_input = || procedure(&format!("{name}in")).or_else(|| procedure(&format!("{name}_in")));
-    let (kind, input) = match ty {
-        _ if domain.is_some() => ("d", procedure("domain_in")),
-        Type::Enum(_) => ("e", procedure("enum_in")),
-        Type::Composite(_) => ("c", procedure("record_in")),
-        Type::Range(_) => ("r", procedure("range_in")),
-        Type::Array(Type::Record | Type::Any) => ("p", procedure("array_in")),
-        Type::Array(_) => ("b", procedure("array_in")),
-        Type::Record | Type::Void | Type::Unknown | Type::Any => ("p", own_input()),
-        _ => ("b", own_input()),
+    let name = if ty == Type::Array(&Type::Any) { "anyarray" } else { name };
+    let own_prefix = |name: String| match procedure(&format!("{name}_in")) {
+        Some(_) => name + "_",
+        None => name,
     };
+    let (kind, prefix) = match ty {
+        Type::Enum(_) => ("e", "enum_".into()),
+        Type::Composite(_) => ("c", "record_".into()),
+        Type::Range(_) => ("r", "range_".into()),
+        Type::Array(Type::Record) => ("p", "array_".into()),
+        Type::Array(Type::Any) | Type::Record | Type::Void | Type::Unknown | Type::Any => {
+            ("p", own_prefix(name.into()))
+        }
+        Type::Array(_) => ("b", "array_".into()),
+        _ => ("b", own_prefix(ty.name())),
+    };
+    let (kind, input) = if domain.is_some() { ("d", "domain_") } else { (kind, prefix.as_str()) };
     let related = |it: Option<Type>| if domain.is_some() { 0 } else { it.map_or(0, Type::oid) };
     let storage = Storage::of(ty);
     let base = domain.map(|it| it.1);
     let default = base.and_then(|it| it.default.as_deref());
-    row![
+    let identity = row![
         domain.map_or(ty.oid(), |it| it.0),
-        if ty == Type::Array(&Type::Any) { "anyarray" } else { name },
+        name,
         properties.schema,
         properties.owner,
         i32::from(ty.size()),
@@ -307,7 +314,8 @@ fn type_row(
         names.catalog.object(ty.oid()).and_then(|it| it.composite()).map_or(0, |it| it.class),
         related(ty.element()),
         domain.map_or(related(ty.array()), |(oid, _)| TypeOid::new(oid).array()),
-        input.unwrap_or(0),
+    ];
+    let rest = row![
         storage.alignment,
         storage.strategy,
         base.is_some_and(|it| it.is_not_null),
@@ -317,5 +325,13 @@ fn type_row(
         default,
         default.map(|text| expression(names, &Table::default(), text, false)),
         acl(names, properties),
-    ]
+    ];
+    [identity, io_functions(input, &prefix), rest].concat()
+}
+
+/// Returns the values from `typinput` to `typsend`, given the prefixes of the names of the
+/// functions that read and write a type.
+fn io_functions(input: &str, output: &str) -> Row {
+    let oid = |prefix, suffix| procedure(&format!("{prefix}{suffix}")).unwrap_or(0);
+    row![oid(input, "in"), oid(output, "out"), oid(input, "recv"), oid(output, "send")]
 }

@@ -38,6 +38,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../values/matrices.txt"),
     include_str!("../values/overloads.txt"),
     include_str!("../values/polymorphic.txt"),
+    include_str!("../values/procedures.txt"),
     include_str!("../values/ranges.txt"),
     include_str!("../values/records.txt"),
     include_str!("../values/tools.txt"),

@@ -4,7 +4,7 @@ use spanner_sql::Limits;
 
 use super::Shop;
 
-const KEYS: [(&str, &str); 13] = [
+const KEYS: [(&str, &str); 16] = [
     ("pg_class", "oid"),
     ("pg_class", "relname"),
     ("pg_attribute", "attrelid"),
@@ -13,6 +13,9 @@ const KEYS: [(&str, &str); 13] = [
     ("pg_index", "indrelid"),
     ("pg_constraint", "conrelid"),
     ("pg_type", "oid"),
+    ("pg_proc", "oid"),
+    ("pg_proc", "proname"),
+    ("pg_proc", "pronamespace"),
     ("pg_indexes", "tablename"),
     ("information_schema.tables", "table_name"),
     ("information_schema.columns", "table_name"),
@@ -24,6 +27,7 @@ fn shop_with_objects() -> Shop {
     let mut shop = Shop::open(Limits::default());
     let output = shop.run(
         "create domain price as int check (value > 0); create type pair as (a int, b text);
+         create function one() returns int return 1;
          create type mood as enum ('calm'); create schema old; create view v as table sale;
          create table old.sale (id serial primary key, p price, c int references customer);
          create index on old.sale ((p + 1))",
