@@ -196,6 +196,17 @@ STORIES = [
         b
         b COMMIT
         a SELECT * FROM child"""),
+    (ALL, """a BEGIN
+        a INSERT INTO child VALUES (1, 1)
+        b BEGIN
+        b UPDATE t SET v = 0 WHERE k = 1
+        a INSERT INTO child VALUES (2, 1)
+        b COMMIT
+        b BEGIN
+        b& SELECT k FROM t WHERE k = 1 FOR UPDATE
+        a COMMIT
+        b
+        b COMMIT"""),
     (WEAK, """a BEGIN
         a DELETE FROM t WHERE k = 1
         b BEGIN

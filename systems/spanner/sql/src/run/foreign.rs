@@ -20,7 +20,7 @@ use crate::bind::Binder;
 use crate::catalog::{ForeignKey, Relation, Table, index_prefix};
 use crate::logical::{Family, FromClause, FromItem, RowLock};
 use crate::plan::{Plan, plan_rows};
-use crate::store::{Access, Mode, concurrent_update, key_lock};
+use crate::store::{Access, Found, Mode, concurrent_update, key_lock};
 
 /// The step of a foreign key after a change of its parent.
 #[derive(Clone, Copy, PartialEq)]
@@ -230,11 +230,7 @@ impl Context {
             }
         }
         for (is_primary, (values, keys)) in sought {
-            let found = if self.transaction.mode == Mode::Locking {
-                self.transaction.get_all(&keys, Lock::Shared).await?
-            } else {
-                self.share_parents(&keys, is_primary).await?
-            };
+            let found = self.lock_parents(&keys, is_primary).await?;
             missing
                 .extend(values.into_iter().zip(found).filter(|it| it.1.is_none()).map(|it| it.0));
         }
@@ -269,6 +265,30 @@ impl Context {
             encode_key(&row[column], &mut entry);
         }
         Ok(Some(entry.into()))
+    }
+
+    /// Reads the entries of a unique index, and keeps those that exist from being removed.
+    async fn lock_parents(
+        &mut self,
+        keys: &[Bytes],
+        is_primary: bool,
+    ) -> Result<Vec<Option<Bytes>>> {
+        if self.transaction.mode != Mode::Locking {
+            return self.share_parents(keys, is_primary).await;
+        }
+        // Key locks cost a further call. They gain nothing over the lock of a secondary entry or of
+        // a row that it has written, and little in a single statement.
+        let is_written =
+            |key: &Bytes| self.transaction.buffer.get(key, &Found::default()).is_some();
+        let is_worthwhile = is_primary && !self.is_single && !keys.iter().all(is_written);
+        if is_worthwhile && self.transaction.may_rely_on_key_locks().await? {
+            let found = self.share_parents(keys, is_primary).await?;
+            if found.iter().all(Option::is_some) {
+                return Ok(found);
+            }
+        }
+        // Only the lock of the entry itself keeps a missing parent from appearing.
+        self.transaction.get_all(keys, Lock::Shared).await
     }
 
     /// Reads the entries of a unique index, and shares the key locks of their rows.

@@ -1,8 +1,8 @@
 //! The locks that a transaction takes on purpose, and the keys that exist only to be locked.
 //!
-//! A foreign key at a weaker level locks the key that follows its parent row, so the row's other
-//! columns can still change. That key never has a value. An update of the primary key deletes it,
-//! and so tells a statement that has waited for the row that the row has moved.
+//! A foreign key locks the key that follows its parent row, so the row's other columns can still
+//! change. That key never has a value. An update of the primary key deletes it, and so tells a
+//! statement that has waited for the row that the row has moved.
 
 use std::time::Duration;
 
@@ -128,6 +128,17 @@ impl Transaction {
             }
         }
         Ok(results)
+    }
+
+    /// Returns whether key locks are enough for a serializable transaction to rely on the existence
+    /// of rows. It then reads them without locks, so it must never need to check that read again:
+    /// against its snapshot or its system tables, or after a rollback to a savepoint.
+    pub async fn may_rely_on_key_locks(&mut self) -> Result<bool> {
+        if self.log.is_some() || self.listing.is_some() || self.may_release_next_locks() {
+            return Ok(false);
+        }
+        // A node of release 3 removes a row without its key lock.
+        self.is_upgraded().await
     }
 
     /// Returns whether its queries read one snapshot, although it may write.

@@ -271,6 +271,12 @@ impl Transaction {
         self.add_mark().await
     }
 
+    /// Returns whether a rollback to a savepoint may release the locks that it takes next.
+    pub(super) fn may_release_next_locks(&self) -> bool {
+        let own = &self.lock_marks;
+        own.is_due || own.floor < own.marks.len()
+    }
+
     /// Returns whether a rollback may make it repeat its next reads.
     pub(super) fn logs_marked_reads(&self) -> bool {
         let own = &self.lock_marks;

@@ -57,6 +57,31 @@ fn another_node_reads_a_deferred_key_and_checks_it_at_the_commit() {
 }
 
 #[test]
+fn a_serializable_child_locks_its_parent_only_if_the_key_lock_would_not_do() {
+    let (map, mut a, _) = on_two_nodes(Arc::new(RowLocks::default()));
+    run(&mut a, "create table child (k int references t)");
+    let mut shared_by = |text: &str| {
+        map.shared.lock().unwrap().clear();
+        let output = run(&mut a, text);
+        run(&mut a, "rollback");
+        (output, map.shared.lock().unwrap().clone())
+    };
+    for (before, parent, locks_row) in [
+        ("begin;", 1, false),
+        ("begin;", 9, true),
+        ("begin; savepoint s;", 1, true),
+        ("begin; select count(*) from pg_am;", 1, true),
+        ("", 1, true),
+    ] {
+        let (_, row) = shared_by(&format!("begin; select from t where k = {parent} for share"));
+        let (output, locks) = shared_by(&format!("{before} insert into child values ({parent})"));
+        assert_eq!(output.ends_with("ERROR:  23503"), parent == 9, "{before} {output}");
+        assert!(!row.is_empty() && !locks.is_empty());
+        assert_eq!(row.is_subset(&locks), locks_row, "{before} {parent}");
+    }
+}
+
+#[test]
 fn a_statement_follows_a_row_to_its_new_key_or_fails() {
     let update = "update t set v = v + 10 where v = 1 returning k";
     // A statement that has taken an advisory lock cannot begin again.
@@ -333,6 +358,8 @@ fn on_two_nodes(map: Arc<RowLocks>) -> (Arc<RowLocks>, Session, Session) {
 struct RowLocks {
     inner: TestMap,
     locked: Mutex<BTreeSet<Span>>,
+    /// The keys that any transaction has asked to share.
+    shared: Mutex<BTreeSet<Span>>,
     before_row_lock: Mutex<Option<Box<dyn FnOnce() + Send>>>,
     has_earlier_node: AtomicBool,
     /// Whether it confirms no lock.
@@ -344,6 +371,9 @@ struct RowLocks {
 
 impl Map for RowLocks {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
+        if let Request::Read { view: View::Locked(_, Lock::Shared), reads, .. } = &request {
+            self.shared.lock().unwrap().extend(reads.iter().map(Read::span));
+        }
         let mut skipped = Vec::new();
         match &request {
             Request::Withdraw(_) => self.is_withdrawn.store(true, SeqCst),
