@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{Control, Definition, Statement};
-use spanner_values::{Environment, Result, Type, fail};
+use spanner_values::{Environment, Error, Result, Type, fail};
 
 use super::control::Block;
 use super::copy_in::{check_copy_source, without_generated_columns};
@@ -48,13 +48,23 @@ impl Session {
         if let Some(Some(found)) = key.as_ref().and_then(|key| self.database.template(key)) {
             return Ok(found);
         }
-        let mut statements = parse_with_sources(text)?;
+        let mut statements = match parse_with_sources(text) {
+            Ok(statements) => statements,
+            // The sessions of other databases must not find it under this text.
+            Err(error) => return self.cached(&self.without_database(text, error)?, (types, oids)),
+        };
         if statements.len() > 1 {
             fail!(SYNTAX, "cannot insert multiple commands into a prepared statement");
         }
         let prepared = Prepared::with_oids(statements.pop(), types, oids);
         key.into_iter().for_each(|key| self.database.keep_template(key, Some(prepared.clone())));
         Ok(prepared)
+    }
+
+    /// Returns a text that the parser has refused without the session's database before its names,
+    /// or else the error.
+    pub(super) fn without_database(&self, text: &str, error: Error) -> Result<String> {
+        spanner_syntax::without_database(text, self.context.settings.database()).ok_or(error)
     }
 
     /// Returns a portal with a shared plan, if the text's literals work as parameters. Otherwise

@@ -31,7 +31,7 @@ use spanner_values::{Error, Report, Result, Value, error, fail};
 use crate::catalog::FIRST_OID;
 use crate::database::Registration;
 use crate::login::{INVALID_AUTHORIZATION, needs_roles};
-use crate::prepared::{Compiled, Prepared};
+use crate::prepared::{Compiled, Prepared, parse_with_sources};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
 use crate::store::{Isolation, Signal, Transaction};
@@ -382,7 +382,10 @@ impl Session {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
             return self.end_implicit().await;
         }
-        let statements = crate::prepared::parse_with_sources(text)?;
+        let statements = match parse_with_sources(text) {
+            Ok(statements) => statements,
+            Err(error) => parse_with_sources(&self.without_database(text, error)?)?,
+        };
         let (count, mut unflushed) = (statements.len(), 0);
         if count == 0 {
             client.send(Message::Empty);

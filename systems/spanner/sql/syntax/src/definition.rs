@@ -72,6 +72,7 @@ impl Parser<'_> {
 
     /// Parses `[schema.]table.column`.
     pub fn column_name(&mut self) -> Result<(Name, String)> {
+        self.skip_database(3);
         let position = self.position();
         let mut table = Name { name: self.identifier()?, position, ..Name::default() };
         let mut column = self.expect(".").and_then(|()| self.label())?;

@@ -437,6 +437,8 @@ impl Parser<'_> {
                 None => value,
             });
         }
+        // The name of a function has a schema at most, and that of a column also a table.
+        self.skip_database(if self.is_at(5, "(") { 2 } else { 3 });
         let start = self.tokens[self.next].1.start;
         let is_function = self.is("left (") || self.is("right (");
         let is_syntax = CALL_KEYWORDS.iter().any(|it| self.is(it));

@@ -6,6 +6,7 @@ mod alteration;
 pub mod ast;
 mod change;
 mod cursors;
+mod databases;
 mod definition;
 mod expression;
 mod grouping;
@@ -30,6 +31,7 @@ mod triggers;
 mod types;
 mod window;
 
+pub use databases::without_database;
 pub use lexer::{Template, mask_constants, template};
 pub use outputs::{Output, select_lists};
 pub use parser::{

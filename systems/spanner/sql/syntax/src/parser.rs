@@ -36,18 +36,7 @@ pub fn parse(text: &str) -> Result<Vec<Statement>> {
 /// Parses statements. Returns with each the built-in types that it names without a schema. The
 /// parser cannot know whether a search path hides those.
 pub fn parse_with_types(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
-    whole(text, |parser| {
-        let mut statements = Vec::new();
-        while *parser.peek() != Token::End {
-            if !parser.eat(";") {
-                statements.push(parser.statement_with_types()?);
-                if !parser.is(";") {
-                    break;
-                }
-            }
-        }
-        Ok(statements)
-    })
+    whole(text, Parser::statements)
 }
 
 /// Parses the statement at an index of a text again, where the names of these built-in types mean
@@ -163,9 +152,17 @@ pub(crate) struct Parser<'a> {
     pub bare_places: BTreeMap<usize, Type>,
     /// The built-in types whose names mean types of users.
     pub hidden_types: Vec<Type>,
+    pub database: Option<CurrentDatabase>,
     depth: usize,
     /// The greatest depth within the part that is being parsed.
     deepest: usize,
+}
+
+/// The database whose name a parser skips.
+pub(crate) struct CurrentDatabase {
+    pub name: String,
+    /// For the first byte of each occurrence, the end of its dot.
+    pub places: BTreeMap<usize, usize>,
 }
 
 impl<'a> Parser<'a> {
@@ -177,9 +174,23 @@ impl<'a> Parser<'a> {
             bare_types: Vec::new(),
             bare_places: BTreeMap::new(),
             hidden_types: Vec::new(),
+            database: None,
             depth: 0,
             deepest: 0,
         }
+    }
+
+    pub fn statements(&mut self) -> Result<Vec<(Statement, Vec<Type>)>> {
+        let mut statements = Vec::new();
+        while *self.peek() != Token::End {
+            if !self.eat(";") {
+                statements.push(self.statement_with_types()?);
+                if !self.is(";") {
+                    break;
+                }
+            }
+        }
+        Ok(statements)
     }
 
     pub fn statement_with_types(&mut self) -> Result<(Statement, Vec<Type>)> {
@@ -328,6 +339,7 @@ impl<'a> Parser<'a> {
     }
 
     pub fn name(&mut self) -> Result<Name> {
+        self.skip_database(2);
         let (position, first) = (self.position(), self.identifier()?);
         self.rest_of_name(first, position)
     }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use spanner_sql::{Client, Message, Result, Task};
+use spanner_sql::{Client, Database, Limits, Message, Result, Task};
 
-use crate::client::{TestMap, node, run, wait};
+use crate::client::{TestMap, connect, node, run, wait};
 use crate::tables::follow;
 
 const REFUSED: &str = "ERROR:  0A000";
@@ -23,6 +23,19 @@ fn a_new_overload_applies_to_a_statement_without_a_permanent_table() {
         run(&mut first, "create function lower(varchar) returns text return 'own'");
         assert_eq!(run(&mut second, text), "own", "{text}");
     }
+}
+
+#[test]
+fn a_prepared_name_may_begin_only_with_the_database_of_its_session() {
+    let database = Database::new(Arc::<TestMap>::default(), Limits::default());
+    let mut session = connect(&database);
+    run(&mut session, "create table t (n int)");
+    run(&mut session, "create database shop");
+    let mut other = database.connect(&[("database".into(), "shop".into())]).unwrap();
+    run(&mut other, "create table t (n int)");
+    let text = "select n from postgres.public.t where n = $1";
+    wait(session.parse("", text, &[])).unwrap();
+    assert_eq!(wait(other.parse("", text, &[])).unwrap_err().code, "0A000");
 }
 
 #[test]

@@ -12,10 +12,11 @@ use crate::client::{Lines, TestMap, connect, node, replay, run, wait};
 use crate::transactions::two_nodes;
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 3] = [
+const TRANSCRIPTS: [&str; 4] = [
     include_str!("../schema/tables.txt"),
     include_str!("../schema/objects.txt"),
     include_str!("../schema/roles.txt"),
+    include_str!("../schema/databases.txt"),
 ];
 
 /// Returns a new node, whose transactions have numbers that no other has.
