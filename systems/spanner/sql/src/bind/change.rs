@@ -5,6 +5,7 @@ use spanner_values::{Error, Expr, Result, error, fail};
 
 use super::Binder;
 use super::destination::Destination;
+use super::grouped_sets::has_set;
 use super::rules::without_user_types;
 use crate::catalog::{Table, privilege};
 use crate::logical::predicates::conjuncts;
@@ -186,6 +187,8 @@ impl Binder<'_> {
             && query.order.is_empty()
             && query.limit.is_none()
             && query.offset.is_none();
+        let expanded = if is_plain { row_as_select(query) } else { None };
+        let query = expanded.as_ref().unwrap_or(query);
         let (source, columns) = match &query.body {
             ast::Body::Values(rows)
                 if is_plain && rows.iter().all(|it| it.len() == rows[0].len()) =>
@@ -209,6 +212,11 @@ impl Binder<'_> {
             }
             _ => {
                 let bound = self.query(query)?;
+                if expanded.is_some() && bound.select.grouping.is_some() {
+                    fail!(GROUPING, "aggregate functions are not allowed in VALUES");
+                } else if expanded.is_some() && !bound.select.windows.is_empty() {
+                    fail!(WINDOWING, "window functions are not allowed in VALUES");
+                }
                 let columns = to.inserted_columns(&insert.columns, bound.fields.len())?;
                 let rows = self.adapted(bound, &mut |binder, index, typed| {
                     check_identity(table, columns[index], insert.overrides_identity)?;
@@ -331,4 +339,16 @@ fn check_identity(table: &Table, column: usize, may_override: bool) -> Result<()
         return Err(error.with_hint("In an INSERT, use OVERRIDING SYSTEM VALUE to override."));
     }
     Ok(())
+}
+
+/// Returns a single row of VALUES as a SELECT, if it calls a function that returns rows.
+fn row_as_select(query: &ast::Query) -> Option<ast::Query> {
+    let ast::Body::Values(rows) = &query.body else { return None };
+    let [row] = &rows[..] else { return None };
+    if !row.iter().any(has_set) || row.iter().any(|it| matches!(it, Syntax::Default)) {
+        return None;
+    }
+    let items = row.iter().map(|expr| (expr.clone(), None)).collect();
+    let select = ast::Select { items, ..ast::Select::default() };
+    Some(ast::Query { body: ast::Body::Select(select.into()), ..query.clone() })
 }

@@ -84,7 +84,7 @@ impl Binder<'_> {
 }
 
 /// Returns whether a function that returns rows stands within calls, operators and casts.
-fn has_set(expr: &Syntax) -> bool {
+pub(super) fn has_set(expr: &Syntax) -> bool {
     match expr {
         Syntax::Call(call) => {
             let body = overloads(&call.name.name).first().map(|it| it.body);
