@@ -212,8 +212,9 @@ class Generator(random.Random):
                 outputs += self.choice([[], [f"grouping({keys})"]])
             rest += " HAVING count(*) > 1" if self.random() < 0.3 else ""
             outputs += [self.aggregate(scope), "count(*)"]
-            # PostgreSQL 15 sorts as if a key that WHERE fixes could not be NULL in another set.
-            if " WHERE " in rest and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
+            # PostgreSQL 15 sorts as if a key that WHERE or ON fixes could not be NULL in a set.
+            has_condition = " WHERE " in rest or " JOIN " in rest
+            if has_condition and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
                 return f"SELECT {', '.join(outputs)} FROM {rest}", False
         elif roll < 0.4:
             other, inner = self.tables()
