@@ -10,7 +10,7 @@ use spanner_values::Expr;
 
 use super::joins::has_volatile_predicate;
 use super::pruning::prune_outputs;
-use crate::logical::predicates::{conjuncts, has_subquery, may_fail};
+use crate::logical::predicates::{conjuncts, has_subquery, may_fail, reads_outer};
 use crate::logical::{Capture, FromItem, JoinTree, MAX_TABLES, Query, Select, Source};
 
 /// The most operators and operands of an output. Each of its readers gets a copy, so nested views
@@ -163,7 +163,9 @@ fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
 /// item's own conditions.
 fn is_harmless(inner: &Select, first_column: usize, enclosing: &Enclosing) -> bool {
     let tree = &inner.from.tree;
-    let filters_late = leaves(tree).len() > 1 || predicates_of(tree).into_iter().any(has_subquery);
+    // A hash join tests a predicate with an outer value after its own conditions.
+    let is_late = |predicate: &Expr| has_subquery(predicate) || reads_outer(predicate);
+    let filters_late = leaves(tree).len() > 1 || predicates_of(tree).into_iter().any(is_late);
     inner.outputs.iter().zip(first_column..).all(|(output, column)| {
         let fails_itself = enclosing.tested.contains(&column) && may_fail(output);
         let fails_outside = enclosing.fallible.contains(&column) && filters_late;
