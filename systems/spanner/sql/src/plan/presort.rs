@@ -20,9 +20,10 @@ const MAX_GROUPED_FRACTION: f64 = 0.25;
 pub struct Presort {
     /// Its expressions read the wide row.
     order: Vec<(Expr, SortKey)>,
-    /// The results that are wanted.
+    /// The results that are wanted, with those that OFFSET skips.
     rows: f64,
     is_grouped: bool,
+    has_having: bool,
 }
 
 /// An order of the items whose first one gives presorted rows.
@@ -53,6 +54,7 @@ impl Presort {
             order,
             rows,
             is_grouped: select.grouping.is_some(),
+            has_having: select.grouping.as_ref().is_some_and(|it| it.having.is_some()),
         })
     }
 
@@ -89,7 +91,9 @@ impl Presort {
         let Step { estimate, startup, .. } = steps[steps.len() - 1];
         let results = if self.is_grouped { values } else { estimate.rows };
         let fraction = (self.rows / results + 1.0 / values).min(1.0);
-        if self.is_grouped && steps.len() == 1 && fraction > MAX_GROUPED_FRACTION {
+        // No statistics tell how many groups HAVING rejects.
+        let may_read_much = fraction > MAX_GROUPED_FRACTION || self.has_having;
+        if self.is_grouped && steps.len() == 1 && may_read_much {
             return None;
         }
         let path = own_path(table, &item.predicates, order, subqueries);

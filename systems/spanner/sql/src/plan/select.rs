@@ -10,7 +10,7 @@ use super::{Plan, Planner};
 use crate::logical::predicates::{has_row_subquery, is_volatile};
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
 
-/// The assumed number of rows of a LIMIT that is not a constant.
+/// The assumed number of rows of a LIMIT or an OFFSET that is not a constant.
 const ASSUMED_LIMIT: f64 = 50.0;
 
 /// The assumed number of rows in a group.
@@ -44,7 +44,8 @@ impl Planner<'_> {
 
     pub(super) fn select(&mut self, select: Select) -> Result<(Plan, Estimate)> {
         let most_rows = assumed_limit(&select);
-        let goal = Goal { presort: Presort::of(&select, most_rows), ..goal(&select) };
+        let presort = Presort::of(&select, assumed_offset(&select) + most_rows);
+        let goal = Goal { presort, ..goal(&select) };
         let Select { from, grouping, windows, sets, outputs, shown, distinct, .. } = select;
         let Select { mut order, limit, offset, has_ties, .. } = select;
         let FromClause { tree, used, locking } = from;
@@ -154,6 +155,14 @@ fn assumed_limit(select: &Select) -> f64 {
     match &select.limit {
         Some(Expr::Constant(Value::Int(count), _)) => (*count).max(1) as f64,
         Some(Expr::Constant(..)) | None => f64::INFINITY,
+        Some(_) => ASSUMED_LIMIT,
+    }
+}
+
+fn assumed_offset(select: &Select) -> f64 {
+    match &select.offset {
+        Some(Expr::Constant(Value::Int(count), _)) => (*count).max(0) as f64,
+        Some(Expr::Constant(..)) | None => 0.0,
         Some(_) => ASSUMED_LIMIT,
     }
 }
