@@ -14,6 +14,10 @@ use crate::logical::{FromItem, JoinTree, Query, Select, Source, Window};
 /// The most unsorted values that a join passes on. Without an index, each row meets them all.
 const MAX_UNSORTED_VALUES: usize = 100;
 
+/// The most equalities through which a join passes values on to one item, and the most predicates
+/// that the item gets from them. Each pair of an equality and a value could otherwise give one.
+const MAX_IMPLIED_VALUES: usize = 16;
+
 /// Gives each item of a flat tree the predicates that read only its columns. A query takes those
 /// that read only bare columns into its own WHERE, unless that would change its other rows.
 pub fn push_predicates(tree: &mut JoinTree) {
@@ -67,15 +71,17 @@ pub fn push_predicates(tree: &mut JoinTree) {
 /// Returns the predicates on an item that its equalities with other items imply: `b.x = 1` from
 /// `a.x = 1 AND a.x = b.x`. A left join has them too, since WHERE rejects the other left rows.
 fn implied_values(item: &FromItem, predicates: &[Expr]) -> Vec<Expr> {
+    let links = item.on.as_deref().unwrap_or(predicates).iter().filter_map(|link| {
+        let Expr::Compare(Comparison::Equal, pair) = link else { return None };
+        let [Some(left), Some(right)] = pair.each_ref().map(stored_column) else { return None };
+        match (item.columns.contains(&left), item.columns.contains(&right)) {
+            (true, false) => Some((&pair[0], right)),
+            (false, true) => Some((&pair[1], left)),
+            _ => None,
+        }
+    });
     let mut implied = Vec::new();
-    for link in item.on.as_deref().unwrap_or(predicates) {
-        let Expr::Compare(Comparison::Equal, pair) = link else { continue };
-        let [Some(left), Some(right)] = pair.each_ref().map(stored_column) else { continue };
-        let (own, other) = match (item.columns.contains(&left), item.columns.contains(&right)) {
-            (true, false) => (&pair[0], right),
-            (false, true) => (&pair[1], left),
-            _ => continue,
-        };
+    for (own, other) in links.take(MAX_IMPLIED_VALUES) {
         for predicate in predicates {
             let Some((operand, value)) = sought_value(predicate) else { continue };
             if stored_column(operand) == Some(other) {
@@ -88,6 +94,7 @@ fn implied_values(item: &FromItem, predicates: &[Expr]) -> Vec<Expr> {
             }
         }
     }
+    implied.truncate(MAX_IMPLIED_VALUES);
     implied
 }
 

@@ -543,3 +543,17 @@ fn an_expensive_join_begins_with_an_equality_that_others_imply() {
     shop.check(&format!("{query} 2"), "0", 3, 3);
     assert_eq!(shop.run(&format!("{query} 6")), "1000");
 }
+
+#[test]
+fn a_join_passes_few_conditions_on_to_a_subquery() {
+    let mut shop = Shop::open(Limits::default());
+    let pairs = (2..50).map(|it| format!("c.id = q.customer and c.id in (1, {it})"));
+    let query = format!(
+        "select count(*) from customer c, (select customer from sale group by customer) q where {}",
+        Vec::from_iter(pairs).join(" and ")
+    );
+    assert_eq!(shop.run(&query), "1");
+    let plan = shop.run(&format!("explain (verbose) {query}"));
+    let conditions = plan.matches("(customer = ANY").count();
+    assert!((1..=16).contains(&conditions), "{conditions} conditions: {plan}");
+}
