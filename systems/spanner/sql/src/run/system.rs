@@ -3,12 +3,15 @@
 use spanner_values::{Error, Expr, Result, Row, Value, error, fail};
 
 use super::Context;
-use super::scan::is_data_error;
 use crate::catalog::{Class, Namespace, Relation, Scope, index_prefix, privilege};
 use crate::logical::predicates::{sought_value, stored_column};
 use crate::plan::SystemScan;
 use crate::store::{Access, Cursor, prefix_span};
 use crate::system::{self, SessionView, Sought};
+
+/// The SQLSTATEs and classes of a lost connection, a conflict, a lack of resources, a lock timeout,
+/// a cancellation, a snapshot that is gone, and an internal error.
+const NEVER_DEFERRED: [&str; 7] = ["08", "40", "53", "55P03", "57", "72", "XX"];
 
 impl Context {
     /// Returns the rows of a read, and perhaps others. A join may add a predicate on a key.
@@ -26,7 +29,7 @@ impl Context {
             match self.key_values(wanted, &[]).await {
                 Ok(values) => sought.add(&table.columns[*place].name, values),
                 // The filter raises it again, unless an earlier condition rejects all rows.
-                Err(error) if is_data_error(&error) || is_name_error(&error) => {}
+                Err(error) if can_defer(&error) && !self.transaction.is_lost => {}
                 Err(error) => return Err(error),
             }
         }
@@ -97,9 +100,9 @@ impl Context {
     }
 }
 
-/// Returns whether an error is due to a name, as in a cast to `regclass`.
-fn is_name_error(error: &Error) -> bool {
-    error.code.starts_with("42") || error.code.starts_with("3F")
+/// Returns whether an error is due to an expression itself, which would therefore raise it again.
+fn can_defer(error: &Error) -> bool {
+    error.is_raised || !NEVER_DEFERRED.iter().any(|it| error.code.starts_with(it))
 }
 
 /// Returns the prefixes of the keys that a function of sizes counts. A primary key has none of its
