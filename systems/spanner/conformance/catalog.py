@@ -22,7 +22,8 @@ OPERATORS = "SELECT oprname, array_remove(ARRAY[oprleft, oprright], 0) FROM pg_o
 LISTINGS = [
     """SELECT oid, oid::regprocedure::text, prolang, procost, prokind, proleakproof, proisstrict,
     proretset, provolatile, proparallel, pronargs, pronargdefaults, prorettype, proargtypes::text,
-    proargnames::text, prosrc FROM pg_proc WHERE pronamespace = 11""",
+    proargnames::text, prosrc, oid::regproc::text, format_type(prorettype, NULL)
+    FROM pg_proc WHERE pronamespace = 11""",
     """SELECT typname, typinput::text, typoutput::text, typreceive::text, typsend::text
     FROM pg_type WHERE oid < 10000""",
 ]

@@ -7,6 +7,7 @@ use spanner_values::{
 };
 
 use super::layout::{self, SystemTable};
+use super::procedures::{procedure, pseudo_type_name};
 use crate::catalog::{
     Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, Procedure, TRIGGER_TYPE, TypeOid,
     row_type_oid,
@@ -59,6 +60,7 @@ impl Names for Namespace {
             (Type::Regprocedure, Some(Class::Routine(_))) => Some(self.signature_of(object?)),
             (Type::Regprocedure, _) => Some(Procedure::with_oid(oid)?.signature(self)),
             (Type::Regtype, _) if oid == TRIGGER_TYPE => Some("trigger".into()),
+            (Type::Regtype, _) if let Some(name) = pseudo_type_name(oid) => Some(name.into()),
             (Type::Regtype, _) if let Some(name) = self.row_type_name(oid) => Some(name),
             (Type::Regtype, _) if let Some(table) = layout::with_row_type(oid) => {
                 Some(TypeOid::new(oid).name(self.visible_name(table)))
@@ -126,7 +128,6 @@ impl Namespace {
         })
     }
 
-    /// Returns the OID of a user's routine, whose name has the types of its inputs or none.
     /// Returns the OID of a built-in function, if a text spells its types as `regprocedure` does.
     fn built_in_with_signature(&self, text: &str) -> Option<u32> {
         let text =
@@ -136,6 +137,7 @@ impl Namespace {
         all.find(|it| it.signature(self) == text).map(|it| it.oid)
     }
 
+    /// Returns the OID of a routine, whose name has the types of its inputs or none.
     fn routine_oid(&self, text: &str, has_types: bool) -> Result<u32> {
         let signature = parse_signature(text)?;
         let bare = &signature.name.name;
@@ -149,12 +151,12 @@ impl Namespace {
                     && signature.name.schema.as_ref().is_none_or(|it| it == "pg_catalog")
                     && (is_in_postgres(bare) || !overloads(bare).is_empty()) =>
             {
-                match Procedure::named(bare) {
-                    [only] if !has_types => Ok(only.oid),
-                    [_, _, ..] if !has_types => {
-                        fail!(AMBIGUOUS_FUNCTION, "more than one function named \"{bare}\"")
-                    }
-                    _ => Err(Error::unsupported("the OID of this built-in function")),
+                if has_types || Procedure::named(bare).is_empty() {
+                    return Err(Error::unsupported("the OID of this built-in function"));
+                }
+                match procedure(bare) {
+                    Some(oid) => Ok(oid),
+                    None => fail!(AMBIGUOUS_FUNCTION, "more than one function named \"{bare}\""),
                 }
             }
             Err(error) => Err(error),

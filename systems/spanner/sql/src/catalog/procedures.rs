@@ -20,10 +20,19 @@ pub static PROCEDURES: LazyLock<Vec<Procedure>> = LazyLock::new(|| {
     all
 });
 
-/// The types of their parameters that `pg_type` lacks.
-const PSEUDO_TYPES: [(u32, &str); 7] = [
+/// The names that have one line, and further overloads in PostgreSQL.
+const PARTLY_LISTED: &str = "\
+    array_fill char format interval isempty json_build_array json_build_object \
+    jsonb_build_array jsonb_build_object like_escape log10 lower_inc lower_inf lpad \
+    quote_literal quote_nullable range_merge rpad upper_inc upper_inf varchar";
+
+/// The types of their parameters and results that no `Type` names.
+const PSEUDO_TYPES: [(u32, &str); 10] = [
+    (269, "table_am_handler"),
+    (325, "index_am_handler"),
     (2275, "cstring"),
     (2276, "\"any\""),
+    (2277, "anyarray"),
     (2281, "internal"),
     (3500, "anyenum"),
     (3831, "anyrange"),
@@ -45,7 +54,14 @@ pub struct Procedure {
 
 /// Returns the OID of the only function with a name.
 pub fn procedure(name: &str) -> Option<u32> {
-    if let [only] = Procedure::named(name) { Some(only.oid) } else { None }
+    match Procedure::named(name) {
+        [only] if !PARTLY_LISTED.split(' ').any(|it| it == name) => Some(only.oid),
+        _ => None,
+    }
+}
+
+pub(super) fn pseudo_type_name(oid: u32) -> Option<&'static str> {
+    PSEUDO_TYPES.iter().find(|it| it.0 == oid).map(|it| it.1)
 }
 
 impl Procedure {
@@ -66,8 +82,8 @@ impl Procedure {
 
     /// Returns its name with the types of its parameters, as `regprocedure` prints it.
     pub fn signature(&self, names: &Namespace) -> String {
-        let type_name = |oid: &u32| match PSEUDO_TYPES.iter().find(|it| it.0 == *oid) {
-            Some((_, name)) => name.to_string(),
+        let type_name = |oid: &u32| match pseudo_type_name(*oid) {
+            Some(name) => name.to_string(),
             None => names.data_type_name(*oid),
         };
         let types = Vec::from_iter(self.parameters.iter().map(type_name));
