@@ -6,6 +6,9 @@
 //! argument of a function, which runs only if a query reads the column. A table without a source is
 //! empty. A column whose true value is unknown is left out, and so refused. A `*` marks a key:
 //! the source computes only the rows with the values that a query seeks there.
+//!
+//! A new column goes at the end of its table, even if PostgreSQL has it elsewhere, as it has
+//! `pg_type.typoutput`. A stored view may name the columns by their places, with a list of aliases.
 
 use std::sync::LazyLock;
 

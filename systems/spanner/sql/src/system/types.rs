@@ -248,9 +248,13 @@ fn class_input(ty: Type) -> Type {
 /// Describes the type of a relation's rows, and that of their arrays.
 fn row_types((name, class): (&str, u32), properties: &Properties) -> [Row; 2] {
     let oid = row_type_oid(class);
-    let kind = row!["c", "C", false, class, 0, TypeOid::new(oid).array()];
-    let own = [kind, io_functions("record_", "record_"), row!["d"]].concat();
-    [derived_row((name, oid), properties, own, 0), array_row((name, oid), properties, "d", 0)]
+    let own =
+        row!["c", "C", false, class, 0, TypeOid::new(oid).array(), procedure("record_in"), "d"];
+    let record = derived_row((name, oid), properties, own, 0);
+    [
+        [record, io_functions("record_", "record_")].concat(),
+        array_row((name, oid), properties, "d", 0),
+    ]
 }
 
 /// Describes the arrays of a domain or of a relation's rows, given the type of their elements.
@@ -260,12 +264,14 @@ fn array_row(
     alignment: &str,
     collation: u32,
 ) -> Row {
-    let kind = row!["b", "A", false, 0, oid, 0];
-    let own = [kind, io_functions("array_", "array_"), row![alignment]].concat();
-    derived_row((&format!("_{name}"), TypeOid::new(oid).array()), properties, own, collation)
+    let own = row!["b", "A", false, 0, oid, 0, procedure("array_in"), alignment];
+    let array =
+        derived_row((&format!("_{name}"), TypeOid::new(oid).array()), properties, own, collation);
+    [array, io_functions("array_", "array_")].concat()
 }
 
-/// Describes a type that follows from another object. `own` goes from `typtype` to `typalign`.
+/// Describes a type that follows from another object, up to `typacl`. `own` goes from `typtype` to
+/// `typalign`.
 fn derived_row((name, oid): (&str, u32), properties: &Properties, own: Row, collation: u32) -> Row {
     let none = || Value::Null;
     let rest = row!["x", false, 0, -1, collation, none(), none(), none()];
@@ -301,7 +307,7 @@ fn type_row(
     let storage = Storage::of(ty);
     let base = domain.map(|it| it.1);
     let default = base.and_then(|it| it.default.as_deref());
-    let identity = row![
+    let description = row![
         domain.map_or(ty.oid(), |it| it.0),
         name,
         properties.schema,
@@ -314,8 +320,7 @@ fn type_row(
         names.catalog.object(ty.oid()).and_then(|it| it.composite()).map_or(0, |it| it.class),
         related(ty.element()),
         domain.map_or(related(ty.array()), |(oid, _)| TypeOid::new(oid).array()),
-    ];
-    let rest = row![
+        procedure(&format!("{input}in")).unwrap_or(0),
         storage.alignment,
         storage.strategy,
         base.is_some_and(|it| it.is_not_null),
@@ -326,12 +331,12 @@ fn type_row(
         default.map(|text| expression(names, &Table::default(), text, false)),
         acl(names, properties),
     ];
-    [identity, io_functions(input, &prefix), rest].concat()
+    [description, io_functions(input, &prefix)].concat()
 }
 
-/// Returns the values from `typinput` to `typsend`, given the prefixes of the names of the
+/// Returns the values from `typoutput` to `typsend`, given the prefixes of the names of the
 /// functions that read and write a type.
 fn io_functions(input: &str, output: &str) -> Row {
     let oid = |prefix, suffix| procedure(&format!("{prefix}{suffix}")).unwrap_or(0);
-    row![oid(input, "in"), oid(output, "out"), oid(input, "recv"), oid(output, "send")]
+    row![oid(output, "out"), oid(input, "recv"), oid(output, "send")]
 }
