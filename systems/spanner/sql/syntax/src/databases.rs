@@ -39,10 +39,12 @@ impl Parser<'_> {
         }
         let first = self.next;
         let name = self.identifier();
+        self.next = first + 2;
+        // A reserved word can follow a dot, but cannot begin the name that remains.
+        let can_begin_name = self.is_identifier();
         match &mut self.database {
-            Some(database) if name.is_ok_and(|it| it == database.name) => {
+            Some(database) if can_begin_name && name.is_ok_and(|it| it == database.name) => {
                 database.places.insert(self.tokens[first].1.start, self.tokens[first + 1].1.end);
-                self.next = first + 2;
             }
             _ => self.next = first,
         }

@@ -156,6 +156,9 @@ impl Parser<'_> {
     }
 
     fn named_type(&mut self) -> Result<Type> {
+        if self.is_at(2, "pg_catalog") {
+            self.skip_database(2);
+        }
         let is_fixed = self.eat("pg_catalog .") || FIXED_NAMES.iter().any(|it| self.is(it));
         let name = self.identifier()?;
         if is_missing(&name) {

@@ -96,6 +96,7 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select 'a'::text % 'b'",
         "select pg_export_snapshot()",
         "select ctid from t",
+        "select * from postgres.user.t",
         "select relfilenode from pg_class",
         "select idx_scan from pg_stat_user_indexes",
         "set client_encoding = 'SJIS'",
