@@ -206,6 +206,7 @@ class Generator(random.Random):
         outputs = [self.column(self.kind(), scope) for _ in range(self.randint(1, 2))]
         if roll < 0.3:
             outputs = outputs[self.randint(0, 1) :]
+            may_fix_key = " WHERE " in rest or any(key in rest for key in outputs)
             if keys := ", ".join(outputs):
                 sets = [f"ROLLUP ({keys})", f"CUBE ({keys})", f"GROUPING SETS ({keys}, ())"]
                 rest += f" GROUP BY {self.choice([keys, keys, keys, *sets])}"
@@ -213,8 +214,7 @@ class Generator(random.Random):
             rest += " HAVING count(*) > 1" if self.random() < 0.3 else ""
             outputs += [self.aggregate(scope), "count(*)"]
             # PostgreSQL 15 sorts as if a key that WHERE or ON fixes could not be NULL in a set.
-            has_condition = " WHERE " in rest or " JOIN " in rest
-            if has_condition and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
+            if may_fix_key and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
                 return f"SELECT {', '.join(outputs)} FROM {rest}", False
         elif roll < 0.4:
             other, inner = self.tables()
