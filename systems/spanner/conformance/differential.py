@@ -66,6 +66,18 @@ BOUNDS = [
     "3 FOLLOWING", "UNBOUNDED FOLLOWING",
 ]
 EXCLUSIONS = ["", "", " EXCLUDE CURRENT ROW", " EXCLUDE GROUP", " EXCLUDE TIES"]
+# Queries with the columns of a table. Conditions and join keys may move into some of them.
+DERIVED = [
+    "SELECT * FROM {rows}",
+    "SELECT id, a, coalesce(b, 0) b, n, s, d, true f FROM {rows}",
+    "SELECT id, a, (SELECT count(*) FROM t1 WHERE t1.a = own.id) b, n, s, d, f FROM {rows}",
+    "SELECT min(id) id, a, count(*) b, max(n) n, s, min(d) d, f FROM {rows} GROUP BY a, s, f",
+    "SELECT id, a, count(*) OVER (PARTITION BY a, f) b, n, s, d, f FROM {rows}",
+    "SELECT DISTINCT ON (a) * FROM {rows} ORDER BY a, id, b, n, s, d, f",
+    "SELECT * FROM {rows} ORDER BY id DESC, a, b, n, s, d, f LIMIT 6",
+    "SELECT * FROM {rows} UNION SELECT * FROM t1",
+    "SELECT * FROM t2 EXCEPT ALL SELECT * FROM {rows}",
+]
 OPERATORS = ["=", "=", "<>", "<", "<=", ">", ">="]
 
 
@@ -102,7 +114,11 @@ class Generator(random.Random):
 
     def source(self):
         self.aliases += 1
-        return self.choice(TABLES), f"r{self.aliases}"
+        table, alias = self.choice(TABLES), f"r{self.aliases}"
+        if self.random() < 0.25:
+            where = self.choice(["", f" WHERE {self.condition(['own'], 0)}"])
+            table = f"({self.choice(DERIVED).format(rows=f'{table} own{where}')})"
+        return table, alias
 
     def condition(self, scope, depth=1):
         """Returns a condition that an index can often serve."""
@@ -190,14 +206,15 @@ class Generator(random.Random):
         outputs = [self.column(self.kind(), scope) for _ in range(self.randint(1, 2))]
         if roll < 0.3:
             outputs = outputs[self.randint(0, 1) :]
+            may_fix_key = " WHERE " in rest or any(key in rest for key in outputs)
             if keys := ", ".join(outputs):
                 sets = [f"ROLLUP ({keys})", f"CUBE ({keys})", f"GROUPING SETS ({keys}, ())"]
                 rest += f" GROUP BY {self.choice([keys, keys, keys, *sets])}"
                 outputs += self.choice([[], [f"grouping({keys})"]])
             rest += " HAVING count(*) > 1" if self.random() < 0.3 else ""
             outputs += [self.aggregate(scope), "count(*)"]
-            # PostgreSQL 15 sorts as if a key that WHERE fixes could not be NULL in another set.
-            if " WHERE " in rest and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
+            # PostgreSQL 15 sorts as if a key that WHERE or ON fixes could not be NULL in a set.
+            if may_fix_key and any(it in rest for it in ("ROLLUP", "CUBE", "SETS")):
                 return f"SELECT {', '.join(outputs)} FROM {rest}", False
         elif roll < 0.4:
             other, inner = self.tables()

@@ -7,7 +7,7 @@ use spanner_values::Expr;
 
 use super::access::Scan;
 use super::estimate::Estimate;
-use crate::catalog::SystemTable;
+use super::system::SystemScan;
 use crate::logical::{self, Capture, Grouping, Locking, Sharing, SortKey, SubqueryKind, Window};
 use crate::statistics::PlanBasis;
 
@@ -27,7 +27,7 @@ pub struct PhysicalPlan {
 pub enum Plan {
     Values(Vec<Vec<Expr>>),
     Scan(Scan),
-    System(&'static SystemTable),
+    System(SystemScan),
     /// Moves each row to its columns of a wide row with this width.
     Widen(Arc<Plan>, usize, usize),
     Filter(Arc<Plan>, Expr),
@@ -49,6 +49,9 @@ pub enum Plan {
     },
     /// Sorts. With the expressions of LIMIT and OFFSET, it keeps only their sum of rows.
     Sort(Arc<Plan>, Vec<SortKey>, Vec<Expr>),
+    /// Passes on rows that are ordered by these keys. The sort or the grouping that reads it
+    /// returns results whenever they change.
+    Presorted(Arc<Plan>, Vec<Expr>),
     /// Keeps the first row for each value of these columns, or of all.
     Distinct(Arc<Plan>, Option<Vec<usize>>),
     /// Locks rows that were read without locks, and drops those that no longer qualify.
@@ -88,8 +91,8 @@ pub enum Method {
         side: HashSide,
         /// Whether the table also serves later runs of the join.
         is_kept: bool,
-        /// Whether few left rows are expected, so that the replicas can drop the right rows
-        /// without one of their first keys.
+        /// Whether few left rows are expected, so that the replicas or a system table can drop
+        /// the right rows without one of their first keys.
         is_narrowed: bool,
     },
     /// Reads an index of the right side for a batch of left rows in one call, until the hash table
@@ -174,6 +177,14 @@ impl Plan {
         }
     }
 
+    pub(super) fn presorted(self, keys: Vec<Expr>) -> Plan {
+        if keys.is_empty() { self } else { Plan::Presorted(self.into(), keys) }
+    }
+
+    pub fn has_presorted_input(&self) -> bool {
+        matches!(self.inputs(), [input] if matches!(**input, Plan::Presorted(..)))
+    }
+
     pub fn inputs(&self) -> &[Arc<Plan>] {
         match self {
             Plan::Values(_) | Plan::Scan(_) | Plan::System(_) | Plan::Working(_) => &[],
@@ -187,6 +198,7 @@ impl Plan {
             | Plan::Window(input, _)
             | Plan::Expand { input, .. }
             | Plan::Sort(input, ..)
+            | Plan::Presorted(input, _)
             | Plan::Distinct(input, _)
             | Plan::Lock(input, _)
             | Plan::Limit(input, _)

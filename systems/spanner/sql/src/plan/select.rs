@@ -3,12 +3,14 @@
 use spanner_values::{AggregateKind, Expr, Result, Type, Value};
 
 use super::estimate::Estimate;
+use super::items::Planned;
 use super::order::Goal;
+use super::presort::Presort;
 use super::{Plan, Planner};
-use crate::logical::predicates::is_volatile;
+use crate::logical::predicates::{has_row_subquery, is_volatile};
 use crate::logical::{FromClause, Grouping, Locking, Select, SortKey};
 
-/// The assumed number of rows of a LIMIT that is not a constant.
+/// The assumed number of rows of a LIMIT or an OFFSET that is not a constant.
 const ASSUMED_LIMIT: f64 = 50.0;
 
 /// The assumed number of rows in a group.
@@ -21,6 +23,8 @@ struct Ending {
     shown: usize,
     /// The keys by which the rows must still be sorted.
     order: Vec<SortKey>,
+    /// The number of first keys that the rows follow already.
+    ordered_keys: usize,
     /// The counts of the rows that the sort keeps, or none for all.
     kept: Vec<Expr>,
     distinct: Option<Vec<usize>>,
@@ -39,28 +43,31 @@ impl Planner<'_> {
     }
 
     pub(super) fn select(&mut self, select: Select) -> Result<(Plan, Estimate)> {
-        let goal = goal(&select);
         let most_rows = assumed_limit(&select);
+        let presort = Presort::of(&select, assumed_offset(&select) + most_rows);
+        let goal = Goal { presort, ..goal(&select) };
         let Select { from, grouping, windows, sets, outputs, shown, distinct, .. } = select;
         let Select { mut order, limit, offset, has_ties, .. } = select;
         let FromClause { tree, used, locking } = from;
-        let planned = self.tree(tree, &used, &goal)?;
-        let mut plan = planned.plan;
-        let mut estimate = planned.estimate;
+        let Planned { mut plan, mut estimate, mut ordered_keys } = self.tree(tree, &used, &goal)?;
         let is_limited = limit.is_some() || offset.is_some();
         let counts = [limit.unwrap_or_else(no_count), offset.unwrap_or_else(no_count)];
         let ties = has_ties.then(|| (order.clone(), counts.clone()));
         if let Some(grouping) = grouping {
             estimate.rows = if grouping.keys.is_empty() { 1.0 } else { estimate.rows / GROUP_ROWS };
-            if let (true, [(extreme, _)]) = (planned.is_ordered, &goal.order[..]) {
+            if let Some(presort) = &goal.presort {
+                plan = plan.presorted(presort.keys(ordered_keys));
+            } else if let (1, [(extreme, _)]) = (ordered_keys, &goal.order[..]) {
                 let present =
                     plan.filter(vec![Expr::Not(Expr::IsNull(extreme.clone().into()).into())]);
                 let one = Expr::Constant(1.into(), Type::Int8);
                 plan = Plan::Limit(present.into(), [one, no_count()]);
+                ordered_keys = 0;
             }
             let having = Vec::from_iter(grouping.having.clone());
             plan = Plan::Group(plan.into(), grouping, used.len()).filter(having);
-        } else if planned.is_ordered {
+        }
+        if ordered_keys == order.len() {
             order.clear();
         }
         plan = windows.into_iter().fold(plan, |plan, window| Plan::Window(plan.into(), window));
@@ -70,7 +77,7 @@ impl Planner<'_> {
         let is_steady = counts.iter().all(|it| !is_volatile(it));
         let is_top = is_limited && is_steady && distinct.is_none() && !has_ties;
         let kept = if is_top { counts.to_vec() } else { Vec::new() };
-        let ending = Ending { outputs, shown, order, kept, distinct, ties };
+        let ending = Ending { outputs, shown, order, ordered_keys, kept, distinct, ties };
         plan = match locking {
             Some(locking) => ending.plan_locked(plan, used.len(), locking),
             None => ending.plan(plan),
@@ -106,17 +113,20 @@ impl Ending {
     }
 
     fn plan(self, input: Plan) -> Plan {
-        let Ending { mut outputs, shown, order, kept, distinct, ties } = self;
+        let Ending { mut outputs, shown, order, ordered_keys, kept, distinct, ties } = self;
         if order.is_empty() && distinct.is_none() && ties.is_none() {
             outputs.truncate(shown);
         }
         let mut last = Vec::from_iter((0..shown).map(Expr::Column));
-        let is_postponed =
-            !order.is_empty() && distinct.is_none() && postpone(&mut outputs, &mut last, &order);
+        let is_late = |output: &Expr| is_volatile(output) || !kept.is_empty() && is_costly(output);
+        let is_postponed = !order.is_empty()
+            && distinct.is_none()
+            && postpone(&mut outputs, &mut last, &order, &is_late);
         let needs_last = outputs.len() > shown || is_postponed;
         let mut plan = Plan::Project(input.into(), outputs);
         if !order.is_empty() {
-            plan = Plan::Sort(plan.into(), order, kept);
+            let keys = order[..ordered_keys].iter().map(|key| Expr::Column(key.column));
+            plan = Plan::Sort(plan.presorted(keys.collect()).into(), order, kept);
         }
         if distinct.is_some() {
             plan = Plan::Distinct(plan.into(), distinct);
@@ -133,18 +143,26 @@ fn goal(select: &Select) -> Goal {
     if let Some(grouping) = &select.grouping {
         let order = Vec::from_iter(extreme(grouping));
         let rows = if order.is_empty() { f64::INFINITY } else { 1.0 };
-        return Goal { order, rows };
+        return Goal::new(order, rows);
     } else if !select.sets.is_empty() || !select.windows.is_empty() {
         return Goal::ALL;
     }
     let order = select.order.iter().map(|key| (select.outputs[key.column].clone(), *key));
-    Goal { order: order.collect(), rows: assumed_limit(select) }
+    Goal::new(order.collect(), assumed_limit(select))
 }
 
 fn assumed_limit(select: &Select) -> f64 {
     match &select.limit {
         Some(Expr::Constant(Value::Int(count), _)) => (*count).max(1) as f64,
         Some(Expr::Constant(..)) | None => f64::INFINITY,
+        Some(_) => ASSUMED_LIMIT,
+    }
+}
+
+fn assumed_offset(select: &Select) -> f64 {
+    match &select.offset {
+        Some(Expr::Constant(Value::Int(count), _)) => (*count).max(0) as f64,
+        Some(Expr::Constant(..)) | None => 0.0,
         Some(_) => ASSUMED_LIMIT,
     }
 }
@@ -162,12 +180,23 @@ fn no_count() -> Expr {
     Expr::Constant(Value::Null, Type::Int8)
 }
 
-/// Moves the volatile outputs that are no keys to the projection after the sort, so that `nextval`
-/// counts the returned rows in their order. Returns whether there are any.
-fn postpone(outputs: &mut Vec<Expr>, last: &mut [Expr], order: &[SortKey]) -> bool {
+/// Returns whether an output runs a subquery or a user's function for each row.
+fn is_costly(output: &Expr) -> bool {
+    has_row_subquery(output) || output.contains(&mut |part| matches!(part, Expr::Routine(..)))
+}
+
+/// Moves the late outputs that are no keys to the projection after the sort. So `nextval` counts
+/// the returned rows in their order, and the rows after a LIMIT cost nothing. Returns whether there
+/// are any.
+fn postpone(
+    outputs: &mut Vec<Expr>,
+    last: &mut [Expr],
+    order: &[SortKey],
+    is_late: &dyn Fn(&Expr) -> bool,
+) -> bool {
     let mut has_any = false;
     for (index, late) in last.iter_mut().enumerate() {
-        if is_volatile(&outputs[index]) && order.iter().all(|it| it.column != index) {
+        if is_late(&outputs[index]) && order.iter().all(|it| it.column != index) {
             *late = std::mem::replace(
                 &mut outputs[index],
                 Expr::Constant(Default::default(), Type::Unknown),

@@ -10,7 +10,7 @@ use spanner_values::Expr;
 
 use super::joins::has_volatile_predicate;
 use super::pruning::prune_outputs;
-use crate::logical::predicates::{conjuncts, has_subquery, may_fail};
+use crate::logical::predicates::{conjuncts, has_subquery, may_fail, reads_outer};
 use crate::logical::{Capture, FromItem, JoinTree, MAX_TABLES, Query, Select, Source};
 
 /// The most operators and operands of an output. Each of its readers gets a copy, so nested views
@@ -25,6 +25,8 @@ struct Enclosing {
     tested: BTreeSet<usize>,
     /// Those of them in a condition that may fail.
     fallible: BTreeSet<usize>,
+    /// For each column, whether any of its expressions reads it.
+    used: Vec<bool>,
 }
 
 /// Merges all items that allow it. `readers` are further expressions over the wide row.
@@ -47,7 +49,7 @@ fn merge_next(select: &mut Select, readers: &mut [Expr]) -> bool {
     if !leaves(tree).iter().any(|it| matches!(it, Source::Query(Query::Select(_)))) {
         return false;
     }
-    let enclosing = Enclosing::of(tree);
+    let enclosing = Enclosing::of(tree, &select.from.used);
     let Some(item) = find_mergeable(tree, &enclosing) else { return false };
     let place = item.columns.clone();
     let mut captures = mem::take(&mut item.captures);
@@ -92,10 +94,11 @@ fn merge_next(select: &mut Select, readers: &mut [Expr]) -> bool {
     true
 }
 
-/// Skips the nullable sides of outer joins, where an output would not become NULL.
 fn find_mergeable<'a>(tree: &'a mut JoinTree, enclosing: &Enclosing) -> Option<&'a mut FromItem> {
-    tree.items.iter_mut().filter(|item| item.on.is_none()).find_map(|item| {
-        if is_mergeable(item, enclosing) {
+    tree.items.iter_mut().find_map(|item| {
+        if item.on.is_some() && !is_part_of_table(item, enclosing) {
+            return None;
+        } else if is_mergeable(item, enclosing) {
             return Some(item);
         }
         match &mut item.source {
@@ -103,6 +106,15 @@ fn find_mergeable<'a>(tree: &'a mut JoinTree, enclosing: &Enclosing) -> Option<&
             _ => None,
         }
     })
+}
+
+/// Returns whether an item is only some rows and columns of one table. No other one is merged into
+/// the right side of a left join, where a computed output would not become NULL.
+fn is_part_of_table(item: &FromItem, enclosing: &Enclosing) -> bool {
+    let Source::Query(Query::Select(inner)) = &item.source else { return false };
+    let mut outputs = inner.outputs.iter().zip(&enclosing.used[item.columns.clone()]);
+    matches!(leaves(&inner.from.tree)[..], [Source::Table(table)] if table.lock.is_none())
+        && outputs.all(|(output, is_used)| !is_used || matches!(output, Expr::Column(_)))
 }
 
 fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
@@ -147,25 +159,29 @@ fn is_mergeable(item: &mut FromItem, enclosing: &Enclosing) -> bool {
         && !exprs.any(|it| has_subquery(it) || grows_too_much(it))
 }
 
-/// Returns whether a merge runs no subquery more often, and nothing that may fail before the
+/// Returns whether a merge runs no subquery for more rows, and nothing that may fail before the
 /// item's own conditions.
 fn is_harmless(inner: &Select, first_column: usize, enclosing: &Enclosing) -> bool {
     let tree = &inner.from.tree;
-    let filters_late = leaves(tree).len() > 1 || predicates_of(tree).into_iter().any(has_subquery);
+    // A hash join tests a predicate with an outer value after its own conditions.
+    let is_late = |predicate: &Expr| has_subquery(predicate) || reads_outer(predicate);
+    let filters_late = leaves(tree).len() > 1 || predicates_of(tree).into_iter().any(is_late);
     inner.outputs.iter().zip(first_column..).all(|(output, column)| {
         let fails_itself = enclosing.tested.contains(&column) && may_fail(output);
         let fails_outside = enclosing.fallible.contains(&column) && filters_late;
-        !has_subquery(output) && !fails_itself && !fails_outside
+        let repeats = has_subquery(output) && enclosing.tables > 1;
+        !repeats && !fails_itself && !fails_outside
     })
 }
 
 impl Enclosing {
-    fn of(tree: &mut JoinTree) -> Enclosing {
+    fn of(tree: &mut JoinTree, used: &[bool]) -> Enclosing {
         let mut enclosing = Enclosing {
             tables: leaves(tree).len(),
             has_volatile_predicate: has_volatile_predicate(tree),
             tested: BTreeSet::new(),
             fallible: BTreeSet::new(),
+            used: used.to_vec(),
         };
         for condition in exprs_of(tree) {
             enclosing.tested.extend(condition.columns());

@@ -4,10 +4,10 @@ use std::sync::LazyLock;
 
 use spanner_values::{Collation, Row, Type, Value};
 
-use super::Names;
 use super::classes::FIRST_DERIVED_OID;
 use super::definitions::expression;
 use super::privileges::acl;
+use super::{Names, Sought};
 use crate::catalog::layout::TABLES;
 use crate::catalog::{
     CITEXT, Column, Kind, Method, PG_CATALOG, Properties, Relation, SUPERUSER, TRIGGER_TYPE,
@@ -93,7 +93,7 @@ impl Storage {
     }
 }
 
-pub fn rows(names: &Names) -> Vec<Row> {
+pub fn rows(names: &Names, sought: &Sought) -> Vec<Row> {
     let system = Properties::new(PG_CATALOG, SUPERUSER);
     let built_in = Type::all().chain(Type::all().filter_map(Type::array));
     let (of_citext, built_in): (Vec<Type>, Vec<Type>) =
@@ -130,10 +130,16 @@ pub fn rows(names: &Names) -> Vec<Row> {
             _ => {}
         }
     }
-    for relation in names.relations().filter(|it| !matches!(it, Relation::Sequence(_))) {
-        rows.extend(row_types(relation.identity(), relation.properties()));
+    let of_users = names.relations().filter(|it| !matches!(it, Relation::Sequence(_)));
+    let of_users = of_users.map(|it| (it.identity(), it.properties()));
+    let of_system = TABLES.iter().map(|it| ((it.name, it.oid), &it.properties));
+    for ((name, class), properties) in of_users.chain(of_system) {
+        let oid = row_type_oid(class);
+        if sought.allows("oid", oid) || sought.allows("oid", TypeOid::new(oid).array()) {
+            rows.extend(row_types((name, class), properties));
+        }
     }
-    rows.extend(TABLES.iter().flat_map(|it| row_types((it.name, it.oid), &it.properties)));
+    rows.retain(|row| sought.allows("oid", row[0].int()));
     rows
 }
 
@@ -244,7 +250,11 @@ fn row_types((name, class): (&str, u32), properties: &Properties) -> [Row; 2] {
     let oid = row_type_oid(class);
     let own =
         row!["c", "C", false, class, 0, TypeOid::new(oid).array(), procedure("record_in"), "d"];
-    [derived_row((name, oid), properties, own, 0), array_row((name, oid), properties, "d", 0)]
+    let record = derived_row((name, oid), properties, own, 0);
+    [
+        [record, io_functions("record_", "record_")].concat(),
+        array_row((name, oid), properties, "d", 0),
+    ]
 }
 
 /// Describes the arrays of a domain or of a relation's rows, given the type of their elements.
@@ -255,10 +265,13 @@ fn array_row(
     collation: u32,
 ) -> Row {
     let own = row!["b", "A", false, 0, oid, 0, procedure("array_in"), alignment];
-    derived_row((&format!("_{name}"), TypeOid::new(oid).array()), properties, own, collation)
+    let array =
+        derived_row((&format!("_{name}"), TypeOid::new(oid).array()), properties, own, collation);
+    [array, io_functions("array_", "array_")].concat()
 }
 
-/// Describes a type that follows from another object. `own` goes from `typtype` to `typalign`.
+/// Describes a type that follows from another object, up to `typacl`. `own` goes from `typtype` to
+/// `typalign`.
 fn derived_row((name, oid): (&str, u32), properties: &Properties, own: Row, collation: u32) -> Row {
     let none = || Value::Null;
     let rest = row!["x", false, 0, -1, collation, none(), none(), none()];
@@ -273,24 +286,30 @@ fn type_row(
     ty: Type,
     domain: Option<(u32, &Column)>,
 ) -> Row {
-    let own_input = || procedure(&format!("{name}in")).or_else(|| procedure(&format!("{name}_in")));
-    let (kind, input) = match ty {
-        _ if domain.is_some() => ("d", procedure("domain_in")),
-        Type::Enum(_) => ("e", procedure("enum_in")),
-        Type::Composite(_) => ("c", procedure("record_in")),
-        Type::Range(_) => ("r", procedure("range_in")),
-        Type::Array(Type::Record | Type::Any) => ("p", procedure("array_in")),
-        Type::Array(_) => ("b", procedure("array_in")),
-        Type::Record | Type::Void | Type::Unknown | Type::Any => ("p", own_input()),
-        _ => ("b", own_input()),
+    let name = if ty == Type::Array(&Type::Any) { "anyarray" } else { name };
+    let own_prefix = |name: String| match procedure(&format!("{name}_in")) {
+        Some(_) => name + "_",
+        None => name,
     };
+    let (kind, prefix) = match ty {
+        Type::Enum(_) => ("e", "enum_".into()),
+        Type::Composite(_) => ("c", "record_".into()),
+        Type::Range(_) => ("r", "range_".into()),
+        Type::Array(Type::Record) => ("p", "array_".into()),
+        Type::Array(Type::Any) | Type::Record | Type::Void | Type::Unknown | Type::Any => {
+            ("p", own_prefix(name.into()))
+        }
+        Type::Array(_) => ("b", "array_".into()),
+        _ => ("b", own_prefix(ty.name())),
+    };
+    let (kind, input) = if domain.is_some() { ("d", "domain_") } else { (kind, prefix.as_str()) };
     let related = |it: Option<Type>| if domain.is_some() { 0 } else { it.map_or(0, Type::oid) };
     let storage = Storage::of(ty);
     let base = domain.map(|it| it.1);
     let default = base.and_then(|it| it.default.as_deref());
-    row![
+    let description = row![
         domain.map_or(ty.oid(), |it| it.0),
-        if ty == Type::Array(&Type::Any) { "anyarray" } else { name },
+        name,
         properties.schema,
         properties.owner,
         i32::from(ty.size()),
@@ -301,7 +320,7 @@ fn type_row(
         names.catalog.object(ty.oid()).and_then(|it| it.composite()).map_or(0, |it| it.class),
         related(ty.element()),
         domain.map_or(related(ty.array()), |(oid, _)| TypeOid::new(oid).array()),
-        input.unwrap_or(0),
+        procedure(&format!("{input}in")).unwrap_or(0),
         storage.alignment,
         storage.strategy,
         base.is_some_and(|it| it.is_not_null),
@@ -311,5 +330,13 @@ fn type_row(
         default,
         default.map(|text| expression(names, &Table::default(), text, false)),
         acl(names, properties),
-    ]
+    ];
+    [description, io_functions(input, &prefix)].concat()
+}
+
+/// Returns the values from `typoutput` to `typsend`, given the prefixes of the names of the
+/// functions that read and write a type.
+fn io_functions(input: &str, output: &str) -> Row {
+    let oid = |prefix, suffix| procedure(&format!("{prefix}{suffix}")).unwrap_or(0);
+    row![oid(output, "out"), oid(input, "recv"), oid(output, "send")]
 }
