@@ -9,7 +9,6 @@ use model::order::Order;
 use super::Replica;
 use super::identity::Introductions;
 use super::interface::{Command, Record};
-use super::limits::COMMANDS_PER_WORK;
 use super::state::State;
 use crate::Machine;
 
@@ -30,7 +29,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub fn is_ready_for_checkpoint(&self) -> bool {
         let has_parts =
             self.transfers.incoming.as_ref().is_some_and(|state| !state.next.is_empty());
-        !has_parts && self.execution.commands.len() <= COMMANDS_PER_WORK
+        !has_parts && self.execution.commands.len() <= self.limits.commands_per_work()
     }
 
     /// Returns everything that this node must remember, as of now. It takes little time, because

@@ -19,7 +19,7 @@ use model::order::Order;
 
 use super::Replica;
 use super::interface::{Command, Indication, Timer};
-use super::limits::{COMMANDS_PER_WORK, KEPT_CHECKPOINTS};
+use super::limits::KEPT_CHECKPOINTS;
 use super::mutant::ReplicaMutant;
 use super::state::{CommandResult, weight_of};
 use super::updates::Update;
@@ -182,7 +182,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
         self.execution.last_task += 1;
         self.execution.is_lent = true;
-        let count = COMMANDS_PER_WORK.min(self.commands_until_checkpoint().unwrap_or(usize::MAX));
+        let most = self.limits.commands_per_work();
+        let count = most.min(self.commands_until_checkpoint().unwrap_or(usize::MAX));
         Some(Work(Task::Commands {
             number: self.execution.last_task,
             state: self.state.clone(),
@@ -205,9 +206,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 if self.execution.is_lent && number == self.execution.last_task {
                     self.execution.is_lent = false;
                     self.execution.commands.drain(..(state.slot - self.state.slot) as usize);
-                    if self.execution.commands.len() <= COMMANDS_PER_WORK {
+                    if self.execution.commands.len() <= self.limits.commands_per_work() {
                         // After a restart, the queue has held the whole log.
-                        self.execution.commands.shrink_to(COMMANDS_PER_WORK);
+                        self.execution.commands.shrink_to(self.limits.commands_per_work());
                     }
                     mem::swap(&mut self.state, &mut state);
                     self.finish_commands(results, weight, out);

@@ -23,9 +23,6 @@ pub const KEPT_WEIGHT: usize = 4 << 20;
 /// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.
 pub const COMMANDS_AT_ONCE: usize = 1024;
 
-/// The number of commands that another thread gets at once. Copying them takes a millisecond.
-pub(super) const COMMANDS_PER_WORK: usize = 16 * COMMANDS_AT_ONCE;
-
 /// The number of checkpoints that weigh as much as all kept commands, if nodes may lie. The order
 /// also keeps reads and proofs, and a liar can make a command much larger than its weight.
 pub(super) const KEPT_CHECKPOINTS: usize = 16;
@@ -49,6 +46,14 @@ pub struct Limits {
     pub commands_at_once: usize,
     /// The number of items that a batch of reads visits at once; see [`ITEMS_AT_ONCE`].
     pub items_at_once: usize,
+}
+
+impl Limits {
+    /// Returns the number of commands that another thread gets at once. Copying the usual number
+    /// takes a millisecond.
+    pub(super) fn commands_per_work(&self) -> usize {
+        self.commands_at_once.saturating_mul(16)
+    }
 }
 
 impl Default for Limits {
