@@ -13,6 +13,7 @@ mod batch;
 mod keyspace;
 #[cfg(feature = "lab")]
 pub mod lab;
+mod limits;
 mod machine;
 mod server;
 

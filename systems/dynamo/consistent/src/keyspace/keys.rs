@@ -14,8 +14,9 @@ use serde::{Deserialize, Serialize};
 use super::channels::Channels;
 use super::events::{Event, Events};
 use super::notifications::{KeyEvent, Notifications};
-use super::tombstones::{KEPT_TOMBSTONES, Tombstones};
+use super::tombstones::Tombstones;
 use crate::batch::Watch;
+use crate::limits::Limits;
 
 /// The databases of clients, and one more in which the servers keep their own settings.
 pub const DATABASE_COUNT: usize = DATABASES as usize + 1;
@@ -79,6 +80,7 @@ pub struct Keyspace {
     pub tombstones: Tombstones,
     pub channels: Channels,
     pub events: Events,
+    pub limits: Limits,
 }
 
 /// What `INFO` shows of the keys.
@@ -277,7 +279,7 @@ impl Keyspace {
         let after = Footprint::of(&name, &slot.object);
         if slot.object.is_empty() {
             database.keys.remove(&name);
-            self.tombstones.add(number, name.hash, writes);
+            self.tombstones.add(number, name.hash, writes, self.limits.kept_tombstones);
         }
         database.count(&name, before, after);
         self.events.push(Event::Changed(name.hash));
@@ -305,7 +307,12 @@ impl Keyspace {
     /// Deletes a key, as a part of the latest write.
     pub fn delete(&mut self, database: u8, name: &Name) {
         if self.databases[usize::from(database)].remove(name).is_some() {
-            self.tombstones.add(database, name.hash, self.clock.writes);
+            self.tombstones.add(
+                database,
+                name.hash,
+                self.clock.writes,
+                self.limits.kept_tombstones,
+            );
             self.events.push(Event::Changed(name.hash));
         }
     }
@@ -313,13 +320,13 @@ impl Keyspace {
     /// Deletes all keys of a database, as a part of the latest write.
     pub fn flush(&mut self, number: u8) {
         let keys = core::mem::take(&mut self.databases[usize::from(number)]).keys;
-        if keys.len() > KEPT_TOMBSTONES {
+        if keys.len() > self.limits.kept_tombstones {
             self.tombstones.horizon = self.clock.writes;
         } else {
             for (name, slot) in keys.iter() {
                 let is_alive = slot.is_alive(self.clock.now);
                 let write = if is_alive { self.clock.writes } else { slot.version };
-                self.tombstones.add(number, name.hash, write);
+                self.tombstones.add(number, name.hash, write, self.limits.kept_tombstones);
             }
         }
         self.events.push(Event::Replaced);
@@ -353,14 +360,24 @@ impl Keyspace {
     fn note_swapped_keys(&mut self, numbers: [u8; 2]) {
         for number in numbers {
             let keys = self.database(number).keys.clone();
-            if keys.len() > KEPT_TOMBSTONES {
+            if keys.len() > self.limits.kept_tombstones {
                 self.tombstones.horizon = self.clock.writes;
                 continue;
             }
             for (name, slot) in keys.iter() {
                 if slot.is_alive(self.clock.now) {
-                    self.tombstones.add(numbers[0], name.hash, self.clock.writes);
-                    self.tombstones.add(numbers[1], name.hash, self.clock.writes);
+                    self.tombstones.add(
+                        numbers[0],
+                        name.hash,
+                        self.clock.writes,
+                        self.limits.kept_tombstones,
+                    );
+                    self.tombstones.add(
+                        numbers[1],
+                        name.hash,
+                        self.clock.writes,
+                        self.limits.kept_tombstones,
+                    );
                 } else {
                     self.expire(number, name);
                 }
@@ -372,7 +389,7 @@ impl Keyspace {
     fn expire(&mut self, database: u8, name: &Name) {
         let slot = self.databases[usize::from(database)].remove(name);
         let slot = slot.expect("Each expiry belongs to a key.");
-        self.tombstones.add(database, name.hash, slot.version);
+        self.tombstones.add(database, name.hash, slot.version, self.limits.kept_tombstones);
         self.clock.expired += 1;
         self.notify(KeyEvent::Expired, database, &name.bytes);
     }

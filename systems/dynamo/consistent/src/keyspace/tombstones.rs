@@ -2,10 +2,6 @@
 
 use dynamo_types::Tree;
 
-/// The deletions that are remembered at least. A transaction that watches a missing key during
-/// more deletions than these may abort although that key has not changed.
-pub const KEPT_TOMBSTONES: usize = 16_384;
-
 /// The number of the last write of each deleted key, by its database and its hash.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Tombstones {
@@ -16,8 +12,9 @@ pub struct Tombstones {
 }
 
 impl Tombstones {
-    pub fn add(&mut self, database: u8, hash: u64, write: u64) {
-        if self.recent.len() >= KEPT_TOMBSTONES {
+    /// Adds a tombstone, and keeps at least the last `kept` ones.
+    pub fn add(&mut self, database: u8, hash: u64, write: u64, kept: usize) {
+        if self.recent.len() >= kept {
             self.horizon = self.older.iter().map(|(_, it)| *it).fold(self.horizon, u64::max);
             self.older = core::mem::take(&mut self.recent);
         }

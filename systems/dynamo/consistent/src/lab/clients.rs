@@ -2,10 +2,12 @@
 //! block on lists, publish and subscribe.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::channels::Notice;
+use exhibit::Parameters;
 use model::{NodeId, NodeSet, Random};
 use served::{Input, Output};
 use simulator::timed::MILLIS;
@@ -14,9 +16,10 @@ use simulator::{
 };
 
 use super::commands::{FILLER, MIXTURE, READS, Vocabulary, WRITES, action};
-use super::history::{Completion, History, JOURNAL_DATABASE, Request};
+use super::history::{Completion, History, JOURNAL_DATABASE, Leeway, Request};
 use super::reference::Key;
 use super::subscribers::{CHANNEL, Subscribers, subscribe};
+use super::{SERVED, Tuning};
 use crate::{Action, Batch, Call, Outcome, Response, Watch};
 
 /// The operation of a plan with the number n has this many steps, divided by n + 2.
@@ -28,11 +31,14 @@ const STEP_PAUSE: u64 = 12 * MILLIS;
 /// The size of an element of which three fill more than one part of a state.
 const LARGE_BYTES: usize = 150 << 10;
 
+/// The distance of all clocks up to which none ends a long lease: half of that lease.
+const NEAR_CLOCKS: Duration = Duration::from_secs(1_800);
+
 /// Clients of Redis, which check their history.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RedisClients {
-    /// Whether the nodes evict keys, unless a plan says otherwise.
-    pub(super) fill_cache: bool,
+    /// The settings of the nodes, unless a plan says otherwise.
+    pub(super) tuning: Tuning,
 }
 
 impl Workload<Input<Call>, Output<Response>> for RedisClients {
@@ -41,17 +47,30 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
         plan: &Plan,
         _: DrawRequest<'a, Input<Call>>,
     ) -> Box<dyn Clients<Input<Call>, Output<Response>> + 'a> {
-        let drawn = plan.parameters.iter().find(|(name, _)| name == "eviction");
-        let fills_cache = drawn.map_or(self.fill_cache, |(_, value)| value == "true");
+        let mut tuning = self.tuning;
+        for (name, value) in &plan.parameters {
+            // The others are those of the simulator.
+            _ = tuning.set(name, value);
+        }
+        let fills_cache = tuning.eviction;
+        let has_far_clocks = tuning.skew * plan.nodes as u32 > NEAR_CLOCKS;
+        let leeway = Leeway {
+            cuts_pipelines: tuning.pipeline_bytes < SERVED.pipeline_reply_bytes,
+            forgets_deletions: tuning.tombstones < SERVED.kept_tombstones,
+            refuses_scripts: tuning.effect_bytes < SERVED.effect_bytes,
+        };
         let mut run = Run {
             fills_cache,
+            has_far_clocks,
+            history: History::new(leeway),
             seed: plan.seed,
             settle: plan.settle,
             is_quiet: plan.quiet,
             writes_large_key: !fills_cache && Random::child(plan.seed, "large").chance(1, 8),
             ..Run::default()
         };
-        if fills_cache {
+        // The median moves while a leader reads the clocks.
+        if fills_cache || (has_far_clocks && tuning.reads_clocks) {
             run.history.allow_early_ends();
         }
         for operation in &plan.operations {
@@ -112,6 +131,8 @@ struct Run {
     settle: u64,
     is_quiet: bool,
     fills_cache: bool,
+    /// Whether the clock of another leader may end a long lease.
+    has_far_clocks: bool,
     writes_large_key: bool,
     /// The next steps, by their times and numbers.
     schedule: BTreeMap<(u64, u64), Step>,
@@ -161,15 +182,20 @@ impl Run {
                 self.call(now, node, count, Task::Unchecked, large_write());
             }
             Step::Begin if self.fills_cache && random.chance(1, 6) => {
-                let call = pipeline(FILLER, &mut self.vocabulary(count, random));
-                self.call(now, node, count, Task::Unchecked, call);
+                let mut batch = pipeline(FILLER, &mut self.vocabulary(count, random));
+                // A key without its lease could never be evicted.
+                batch.is_transaction = self.history.leeway.cuts_pipelines;
+                self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
             }
             Step::Begin if random.chance(1, 16) => {
-                let call = pipeline(MIXTURE, &mut self.vocabulary(count, random));
-                self.call(now, node, count, Task::Consume, call);
+                let batch = pipeline(MIXTURE, &mut self.vocabulary(count, random));
+                self.call(now, node, count, Task::Consume, Call::Execute(batch));
             }
             Step::Begin => {
-                let (request, task) = draw(&mut self.vocabulary(count, random));
+                let (mut request, task) = draw(&mut self.vocabulary(count, random));
+                // The journal must not show a message whose pipeline has ended before it.
+                request.is_transaction |=
+                    self.history.leeway.cuts_pipelines && request.lines[0].starts_with("publish");
                 self.perform(now, up, count, Step::Send(request, task));
             }
             Step::Send(request, task) => {
@@ -229,6 +255,12 @@ impl Run {
 
     /// Checks that a consumer gets an entry which no other has got. It has just added one itself.
     fn consume(&mut self, id: u64, outcome: &Outcome) -> Result<(), String> {
+        if let Outcome::Done { replies, .. } = outcome
+            && replies.len() < MIXTURE.len()
+            && self.history.leeway.cuts_pipelines
+        {
+            return Ok(());
+        }
         if let Outcome::Done { replies, .. } = outcome
             && let Some(entry) = replies.get(MIXTURE.len() - 1)
             && !matches!(entry, Reply::Error(_) | Reply::Null | Reply::NullArray)
@@ -295,7 +327,7 @@ impl Clients<Input<Call>, Output<Response>> for Run {
             InterfaceEvent::Indication(_, Output::Unknown { id }) => _ = self.pending.remove(&id),
             InterfaceEvent::Indication(_, Output::Leader { leader: Some(leader), .. }) => {
                 let first = *self.first_leader.get_or_insert(leader);
-                if leader != first {
+                if leader != first && self.has_far_clocks {
                     self.history.allow_early_ends();
                 }
             }
@@ -402,10 +434,10 @@ fn pop(key: Key) -> Step {
     Step::Send(Request { database: key.0, lines, ..Request::default() }, Task::Pop(key))
 }
 
-/// Returns the call with one command of each form, outside the databases of the model.
-fn pipeline(forms: &[&str], words: &mut Vocabulary<'_>) -> Call {
+/// Returns the batch with one command of each form, outside the databases of the model.
+fn pipeline(forms: &[&str], words: &mut Vocabulary<'_>) -> Batch {
     let actions = forms.iter().map(|form| action(&words.draw(&[form])));
-    Call::Execute(Batch::new(JOURNAL_DATABASE, actions.collect()))
+    Batch::new(JOURNAL_DATABASE, actions.collect())
 }
 
 /// Returns the call that makes a list too large for one part of a state.

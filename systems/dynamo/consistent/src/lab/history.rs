@@ -43,9 +43,21 @@ pub struct Completion {
     pub replies: Vec<Reply>,
 }
 
+/// The deviations that small limits permit. A run never reaches the served ones.
+#[derive(Clone, Copy, Default)]
+pub struct Leeway {
+    /// Whether a pipeline may end after any command.
+    pub cuts_pipelines: bool,
+    /// Whether a transaction that watches a missing key may abort although that has not changed.
+    pub forgets_deletions: bool,
+    /// Whether a script may be too large, and change nothing.
+    pub refuses_scripts: bool,
+}
+
 /// What clients have asked and seen.
 #[derive(Default)]
 pub struct History {
+    pub leeway: Leeway,
     operations: BTreeMap<u64, Operation>,
     /// The journal, as far as replies have shown it.
     journal: Vec<u64>,
@@ -59,6 +71,7 @@ pub struct History {
 
 struct Operation {
     request: Request,
+    leeway: Leeway,
     called: u64,
     /// The known length of the journal at the call. No earlier position respects real time.
     floor: usize,
@@ -71,6 +84,11 @@ impl Request {
         self.lines.iter().any(|line| is_write(line))
     }
 
+    /// Returns the number of the commands that precede its own in its batch.
+    fn prefix(&self) -> usize {
+        2 + usize::from(self.may_write())
+    }
+
     /// Returns whether a watched key has changed in a state.
     fn is_aborted_in(&self, state: &State) -> bool {
         self.watches.iter().any(|(watch, position)| {
@@ -81,6 +99,10 @@ impl Request {
 }
 
 impl History {
+    pub fn new(leeway: Leeway) -> History {
+        History { leeway, ..History::default() }
+    }
+
     /// Records a call, and returns its batch.
     pub fn call(&mut self, id: u64, request: Request) -> Batch {
         let floor = self.journal.len();
@@ -95,14 +117,23 @@ impl History {
         batch.is_transaction = request.is_transaction;
         batch.watches = request.watches.iter().map(|(watch, _)| watch.clone()).collect();
         self.events += 1;
-        let operation = Operation { request, called: self.events, floor, response: None };
+        let operation =
+            Operation { request, leeway: self.leeway, called: self.events, floor, response: None };
         self.operations.insert(id, operation);
         batch
     }
 
-    /// Records a response. Returns the completion, unless a transaction was aborted.
+    /// Records a response. Returns the completion, unless none of its commands has run.
     pub fn respond(&mut self, id: u64, outcome: Outcome) -> Result<Option<Completion>, String> {
+        let Operation { request, .. } = &self.operations[&id];
+        let may_end = self.leeway.cuts_pipelines && !request.is_transaction;
         let completion = match outcome {
+            // It has only read the journal, so it counts as a call without a response.
+            Outcome::Done { replies, .. } if may_end && replies.len() == 1 => return Ok(None),
+            Outcome::Done { mut replies, .. } if may_end && replies.len() < request.prefix() => {
+                replies.push(Reply::ok());
+                Some(self.complete(id, replies)?)
+            }
             Outcome::Done { replies, .. } => Some(self.complete(id, replies)?),
             Outcome::Aborted(Reply::NullArray) => None,
             Outcome::Aborted(reply) => return Err(format!("#{id} is aborted with {reply}.")),
@@ -158,7 +189,7 @@ impl History {
     /// Compares the first replies with the journal, and extends that.
     fn complete(&mut self, id: u64, mut replies: Vec<Reply>) -> Result<Completion, String> {
         let Operation { request, floor, .. } = &self.operations[&id];
-        let prefix = 2 + usize::from(request.may_write());
+        let prefix = request.prefix();
         let (Some(Reply::Array(entries)), true) = (replies.first(), replies.len() >= prefix) else {
             return Err(format!("#{id} does not return the journal."));
         };
@@ -230,7 +261,10 @@ impl History {
         for id in ids {
             let operation = &self.operations[id];
             let Some((returned, Some(_))) = operation.response else {
-                if !all.iter().any(|state| operation.request.is_aborted_in(state)) {
+                let watches = &operation.request.watches;
+                let is_in_doubt =
+                    self.leeway.forgets_deletions && watches.iter().any(|(it, _)| it.version == 0);
+                if !is_in_doubt && !all.iter().any(|state| operation.request.is_aborted_in(state)) {
                     return Err(format!("#{id} is aborted, but no key that it watches changes."));
                 }
                 continue;
@@ -282,11 +316,12 @@ impl Operation {
         let mut ended = Vec::new();
         for (index, line) in lines.iter().enumerate() {
             // A pipeline may end before a script.
-            let may_end = !is_transaction && is_script(name(line));
+            let may_end = !is_transaction && (is_script(name(line)) || self.leeway.cuts_pipelines);
             if may_end && replies.is_none_or(|replies| replies.len() == index) {
                 ended.extend(running.iter().map(|execution| execution.state.clone()));
             }
-            let seen = replies.map(|replies| replies.get(index).map(|it| simplify(line, it)));
+            let seen =
+                replies.map(|replies| replies.get(index).map(|it| simplify(line, it, self.leeway)));
             let results = running.into_iter().flat_map(|execution| execution.results(line));
             let fits = |reply: &Reply| seen.as_ref().is_none_or(|it| it.as_ref() == Some(reply));
             running = results.filter(|(_, reply)| fits(reply)).map(|(next, _)| next).collect();
@@ -311,8 +346,11 @@ impl Operation {
 
 /// Returns a reply as the model has it: the code of an error, whether a watched key exists, and no
 /// number of subscribers.
-fn simplify(line: &str, reply: &Reply) -> Reply {
+fn simplify(line: &str, reply: &Reply, leeway: Leeway) -> Reply {
     match reply {
+        Reply::Error(text) if leeway.refuses_scripts && name(text) == "TOOLARGE" => {
+            Reply::Error("BUSY".into())
+        }
         Reply::Error(text) => Reply::Error(name(text).into()),
         Reply::Integer(version) if name(line) == "watch" => (*version != 0).into(),
         Reply::Integer(_) if name(line) == "publish" => Reply::ok(),

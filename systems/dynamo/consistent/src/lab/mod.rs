@@ -10,6 +10,7 @@ mod node;
 mod properties;
 mod reference;
 mod subscribers;
+mod wall_clock;
 
 use std::time::Duration;
 
@@ -24,10 +25,12 @@ use served::Input;
 use simulator::timed::SECONDS;
 use simulator::{AnySubject, Scale, SystemModel};
 
+use crate::limits::Limits as StoreLimits;
 use crate::{Batch, Call, Ordered, Settings, Store};
 pub use alone::run_alone;
 pub use clients::RedisClients;
 pub use node::{Mutant, Node};
+use wall_clock::WallClock;
 
 /// The time of day at n0 when a run begins.
 const START: u64 = 1_000_000 * SECONDS;
@@ -37,6 +40,8 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 /// The limit of a cache. The keys without a time to live stay far below it, so no write is refused.
 const CACHE_BYTES: u64 = 256 << 10;
+
+const SERVED: StoreLimits = StoreLimits::SERVED;
 
 /// Returns the exhibits of the consistent mode.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -80,6 +85,7 @@ impl Family<Node> for Linearizable {
 
 parameters! {
     /// The settings of the nodes.
+    #[derive(Copy)]
     pub struct Tuning {
         /// The difference between two neighbouring clocks when a run begins.
         skew: Duration = Duration::from_millis(50) => [Duration::from_secs(4), DAY, DAY],
@@ -94,6 +100,53 @@ parameters! {
         kept_weight: usize = 2_000 => [1, KEPT_WEIGHT],
         /// The number of commands that a node applies before it handles other events.
         commands_at_once: usize = Limits::default().commands_at_once => [1, 2],
+        /// Whether the nodes read each other's clocks, and use the median if their own is far off.
+        reads_clocks: bool = false => [true],
+        /// Whether each time of day is set forward and back by 15 s. If the nodes read each other's
+        /// clocks, that of n0 is by a day.
+        clock_steps: bool = false => [true],
+        /// The most read batches, items, swept keys, rehearsed entries or logged reads at a time.
+        batch: usize = usize::MAX => [1, 2],
+        /// The size of a part of a state, of a message of forwarded commands, and of the
+        /// performances that end a rehearsal, in bytes.
+        part_bytes: usize = usize::MAX => [1, 200],
+        /// The deletions that the nodes remember for `WATCH`.
+        tombstones: usize = SERVED.kept_tombstones => [1, 3],
+        /// The size of its replies or its writes at which a pipeline ends, in bytes.
+        pipeline_bytes: usize = SERVED.pipeline_reply_bytes => [90, 140],
+        /// The most that the scripts of one batch write and reply, in bytes.
+        effect_bytes: usize = SERVED.effect_bytes => [500],
+        /// The cost of the commands above which another thread runs them.
+        long_cost: usize = SERVED.long_cost => [0, 20],
+    }
+}
+
+impl Tuning {
+    fn replica_limits(&self) -> Limits {
+        let usual = Limits::default();
+        Limits {
+            kept_weight: self.kept_weight,
+            commands_at_once: self.commands_at_once,
+            max_open_batches: usual.max_open_batches.min(self.batch),
+            items_at_once: usual.items_at_once.min(self.batch),
+            forward_weight: usual.forward_weight.min(self.part_bytes),
+            ..usual
+        }
+    }
+
+    fn store_limits(&self) -> StoreLimits {
+        StoreLimits {
+            kept_tombstones: self.tombstones,
+            swept_keys: SERVED.swept_keys.min(self.batch),
+            part_bytes: SERVED.part_bytes.min(self.part_bytes),
+            pipeline_reply_bytes: self.pipeline_bytes,
+            pipeline_growth_bytes: self.pipeline_bytes as u64,
+            rehearsed_entries: SERVED.rehearsed_entries.min(self.batch),
+            rehearsed_bytes: SERVED.rehearsed_bytes.min(self.part_bytes),
+            effect_bytes: self.effect_bytes,
+            long_cost: self.long_cost,
+            uses_per_entry: SERVED.uses_per_entry.min(self.batch),
+        }
     }
 }
 
@@ -128,22 +181,32 @@ impl Exhibit for Node {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { work_time, eviction, kept_weight, commands_at_once, .. } = lab.own;
+        let Tuning { work_time, eviction, reads_clocks, clock_steps, .. } = lab.own;
         let founders = NodeSet::first(lab.nodes);
-        let limits = Limits { kept_weight, commands_at_once, ..Limits::default() };
+        let mut machine = Replicated::default();
+        *machine.inner_mut() = Store::with_limits(lab.own.store_limits());
         let order = order(node, lab.nodes);
-        let replica = Replica::with_limits(node, founders, order, Replicated::default(), limits);
+        let replica =
+            Replica::with_limits(node, founders, order, machine, lab.own.replica_limits());
         let setup = Setup::founder(node, founders.iter().map(founder).collect());
         let mut settings = Settings::new(u64::MAX, engine::of(node));
         if eviction {
             settings.max_bytes = CACHE_BYTES;
             settings.eviction = Policy::Volatile(Criterion::Recency);
         }
-        Node::new(Membership::new(setup, replica), settings, work_time, lab.mutant)
+        let mut simulated =
+            Node::new(Membership::new(setup, replica), settings, work_time, lab.mutant);
+        if reads_clocks {
+            simulated.peers = founders.iter().filter(|peer| *peer != node).collect();
+        }
+        if clock_steps {
+            simulated.clock = WallClock::stepping(node, lab.nodes, reads_clocks);
+        }
+        simulated
     }
 
     fn with_clients(lab: Lab<Self>) -> AnySubject {
-        let clients = RedisClients { fill_cache: lab.own.eviction };
+        let clients = RedisClients { tuning: lab.own };
         AnySubject::new(lab, clients)
     }
 
@@ -151,8 +214,13 @@ impl Exhibit for Node {
         if lab.own.skew > DAY {
             return Err("skew takes at most a day".into());
         }
-        let limits =
-            [("kept_weight", lab.own.kept_weight), ("commands_at_once", lab.own.commands_at_once)];
+        let limits = [
+            ("kept_weight", lab.own.kept_weight),
+            ("commands_at_once", lab.own.commands_at_once),
+            ("batch", lab.own.batch),
+            ("part_bytes", lab.own.part_bytes),
+            ("tombstones", lab.own.tombstones),
+        ];
         match limits.into_iter().find(|(_, value)| *value == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),
             None => Ok(()),

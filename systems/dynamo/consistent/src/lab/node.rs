@@ -10,10 +10,13 @@ use model::{Moment, NodeId, Out, Process, Protocol, named};
 use protocols_order::raft::Raft;
 use replica::{Machine, Message, Operation, ReplicatedCommand};
 use serde::{Deserialize, Serialize};
-use served::{Input, Output, Served, Work};
+use served::{Connection, Input, Output, Served, Work};
 
 use super::engine;
+use super::wall_clock::WallClock;
+use crate::keyspace::{DATABASE_COUNT, Name};
 use crate::machine::{Change, Entry};
+use crate::server::time_in;
 use crate::{
     Answer, Batch, Call, Command, Member, Ordered, Query, Response, Server, Settings, Stamp,
     is_read,
@@ -54,13 +57,29 @@ pub struct Node {
     /// For each work that a thread has, the server before it gave that work away. Work itself can
     /// be neither cloned nor compared, so it is taken again from there.
     lenders: VecDeque<Inner>,
+    /// Whether the server has asked for time to work since it last had no work.
+    is_work_due: bool,
     /// The milliseconds since 1970 at the last flush.
     pub(super) now: u64,
+    pub(super) clock: WallClock,
+    /// The nodes whose clocks it reads.
+    pub(super) peers: Vec<NodeId>,
+    /// The keys that had expired at the last flush, and were not deleted yet.
+    expired: Vec<ExpiredKey>,
+    /// One of those that has come back.
+    pub(super) revived: Option<Name>,
     mutant: Option<Mutant>,
     /// The reads without a reply, for [`Mutant::LocalExpiry`].
     reads: BTreeMap<u64, Batch>,
     /// The result of the last rehearsal, for [`Mutant::StaleRehearsal`].
     last_rehearsal: Option<Command>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct ExpiredKey {
+    database: u8,
+    name: Name,
+    version: u64,
 }
 
 /// A timer of a simulated node.
@@ -69,6 +88,8 @@ pub enum Timer {
     Server(<Inner as Process>::Timer),
     /// A thread has finished the oldest work.
     Work,
+    /// The time of day makes a step.
+    Step,
 }
 
 impl Process for Node {
@@ -96,6 +117,10 @@ impl Process for Node {
 
     fn start(&mut self, out: &mut Out<Self>) {
         self.with_server(out, Inner::start);
+        if !self.peers.is_empty() {
+            self.request(Input::Connection(Connection::Connected(self.peers.clone())), out);
+        }
+        self.await_step(out);
     }
 
     fn request(&mut self, mut input: Input<Call>, out: &mut Out<Self>) {
@@ -108,7 +133,12 @@ impl Process for Node {
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
-        let mut time = out.time_of_day();
+        if let Message::Forward(commands) = &message
+            && commands.first().and_then(time_in).is_some()
+        {
+            self.clock.note_answer(from);
+        }
+        let mut time = self.clock.show(out.time_of_day());
         if self.mutant == Some(Mutant::FollowerStamps)
             && let Message::Forward(commands) = &message
             && let Some(ReplicatedCommand::Machine(Command::Change(entry))) =
@@ -124,18 +154,25 @@ impl Process for Node {
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         match timer {
-            Timer::Server(timer) if self.has_threads() && Inner::is_work_timer(&timer) => {}
+            Timer::Server(timer) if self.has_threads() && Inner::is_work_timer(&timer) => {
+                self.is_work_due = true;
+            }
             Timer::Server(timer) => self.with_server(out, |server, out| server.timer(timer, out)),
             Timer::Work => self.finish_work(out),
+            Timer::Step => {
+                self.clock.step(out);
+                self.await_step(out);
+            }
         }
     }
 
     fn flush(&mut self, out: &mut Out<Self>) {
-        self.now = millis(out);
+        self.now = self.millis(out);
         if self.mutant == Some(Mutant::StaleRehearsal) {
             self.repeat_rehearsal(out);
         }
         self.with_server(out, Inner::flush);
+        self.review_expired_keys();
         if self.has_threads() {
             self.lend_work(out);
         }
@@ -158,7 +195,12 @@ impl Node {
             server: Server::new(member, settings),
             work_time,
             lenders: VecDeque::new(),
+            is_work_due: false,
             now: 0,
+            clock: WallClock::default(),
+            peers: Vec::new(),
+            expired: Vec::new(),
+            revived: None,
             mutant,
             reads: BTreeMap::new(),
             last_rehearsal: None,
@@ -173,13 +215,46 @@ impl Node {
         !self.work_time.is_zero()
     }
 
+    /// Returns the milliseconds since 1970 by which the server goes.
+    fn millis(&self, out: &Out<Node>) -> u64 {
+        self.server.millis_at(self.clock.show(out.time_of_day()), out.now())
+    }
+
+    fn await_step(&self, out: &mut Out<Self>) {
+        if let Some(pause) = self.clock.pause(out) {
+            out.set(Timer::Step, pause);
+        }
+    }
+
+    /// Looks for an expired key that is alive again. Clients rarely read one at both moments.
+    fn review_expired_keys(&mut self) {
+        let keyspace = self.server.store().keyspace();
+        for ExpiredKey { database, name, version } in self.expired.drain(..) {
+            if keyspace.get(database, &name).is_some_and(|slot| slot.version == version) {
+                self.revived = Some(name);
+            }
+        }
+        for database in 0..DATABASE_COUNT as u8 {
+            let all = keyspace.database(database);
+            for ((_, name), ()) in all.expiries.range(0..all.count_expired(keyspace.clock.now)) {
+                let version = all.keys.get(name).expect("Each expiry belongs to a key.").version;
+                self.expired.push(ExpiredKey { database, name: name.clone(), version });
+            }
+        }
+    }
+
     fn with_server(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Inner, &mut Out<Inner>)) {
         let lift = (identity, Timer::Server, identity);
-        for mut output in out.run_child(lift, |child| run(&mut self.server, child)) {
+        let time = self.clock.show(out.time_of_day());
+        let outputs = out.run_child(lift, |child| {
+            child.set_time_of_day(time);
+            run(&mut self.server, child);
+        });
+        for mut output in outputs {
             if let Output::Reply { id, reply } = &mut output
                 && let Some(batch) = self.reads.remove(id)
             {
-                *reply = self.read_locally(batch, millis(out));
+                *reply = self.read_locally(batch, self.millis(out));
             }
             let is_gap = output == Output::Notice(Response::Notice(Notice::Gap));
             if !(is_gap && self.mutant == Some(Mutant::HidesGap)) {
@@ -192,6 +267,7 @@ impl Node {
         while self.may_have_work() {
             let lender = self.server.clone();
             if self.server.take_work(true).is_none() {
+                self.is_work_due = false;
                 return;
             }
             if self.lenders.is_empty() {
@@ -204,7 +280,9 @@ impl Node {
     /// Returns `false` if the server certainly has no work, so that few steps pay for a clone.
     fn may_have_work(&self) -> bool {
         let replica = self.server.member().replica();
-        replica.delivered() > replica.applied() || self.server.store().needs_rehearsal()
+        self.is_work_due
+            || replica.delivered() > replica.applied()
+            || self.server.store().needs_rehearsal()
     }
 
     fn finish_work(&mut self, out: &mut Out<Self>) {
@@ -221,7 +299,7 @@ impl Node {
     fn mutate_call(&mut self, id: u64, call: &mut Call, out: &Out<Self>) -> Option<Response> {
         match (self.mutant?, call) {
             (Mutant::LocalReads, Call::Execute(batch)) if is_query(batch) => {
-                let query = Query { batch: batch.clone(), now: millis(out), seed: 0 };
+                let query = Query { batch: batch.clone(), now: self.millis(out), seed: 0 };
                 if let Answer::Outcome(outcome) = self.server.store().query(&query) {
                     return Some(Response::Outcome(outcome));
                 }
@@ -273,15 +351,11 @@ impl Display for Timer {
         match self {
             Timer::Server(timer) => write!(f, "{timer}"),
             Timer::Work => f.write_str("work"),
+            Timer::Step => f.write_str("clock step"),
         }
     }
 }
 
 fn is_query(batch: &Batch) -> bool {
     !batch.has_script() && batch.commands().all(|words| is_read(words))
-}
-
-/// Returns the milliseconds since 1970.
-fn millis(out: &Out<Node>) -> u64 {
-    out.time_of_day().0 / NANOS_PER_MILLI
 }

@@ -5,6 +5,7 @@ use protocols_order::raft::Raft;
 use replica::{Machine, Message};
 
 use super::node::{Mutant, Node};
+use crate::server::time_in;
 use crate::{Member, Ordered};
 
 type Replica = Member<Raft<Ordered>>;
@@ -15,8 +16,10 @@ const SWEEP_DELAY: u64 = 1_000;
 impl Protocol for Node {
     type Mutant = Mutant;
 
-    const INVARIANTS: &'static [Invariant<Self>] =
-        &[Invariant { name: "nodes at one slot have the same store", holds: stores_agree }];
+    const INVARIANTS: &'static [Invariant<Self>] = &[
+        Invariant { name: "nodes at one slot have the same store", holds: stores_agree },
+        Invariant { name: "an expired key never returns", holds: none_is_revived },
+    ];
 
     const MARKS: &'static [Mark<Self>] = &[
         Mark {
@@ -45,7 +48,10 @@ impl Protocol for Node {
     }
 
     fn is_periodic(message: &Self::Message) -> bool {
-        Replica::is_periodic(message)
+        match message {
+            Message::Forward(commands) => commands.first().is_none_or(|it| time_in(it).is_some()),
+            _ => Replica::is_periodic(message),
+        }
     }
 
     /// Without requests, all scripts run, and the leader deletes what has expired or does not fit.
@@ -83,6 +89,16 @@ fn stores_agree(nodes: &[&Node]) -> Result<(), String> {
         if slot == other.member().replica().applied() && one.store() != other.store() {
             let [one, other] = [one.member().id(), other.member().id()];
             return Err(format!("{one} and {other} have different stores at slot {slot}."));
+        }
+    }
+    Ok(())
+}
+
+fn none_is_revived(nodes: &[&Node]) -> Result<(), String> {
+    for node in nodes {
+        if let Some(name) = &node.revived {
+            let id = node.server.member().id();
+            return Err(format!("{} is back at {id}.", name.bytes.escape_ascii()));
         }
     }
     Ok(())

@@ -8,15 +8,13 @@ use super::entry::{Change, Effect, Entry, Performance};
 use super::execution::MAX_LAG;
 use crate::batch::Batch;
 use crate::keyspace::{self, Announcement, DATABASE_COUNT, Keyspace, Name};
+use crate::limits::Limits;
 
 /// The size of the commands that take about a millisecond.
 pub const LONG_BYTES: usize = 256 << 10;
 
-/// The [`Cost`] that takes as long.
-const LONG_COST: usize = 1 << 20;
-
 /// The cost of changing one count of subscribers, which takes about a microsecond.
-const SUBSCRIPTION_COST: usize = LONG_COST / 1_000;
+const SUBSCRIPTION_COST: usize = Limits::SERVED.long_cost / 1_000;
 
 /// A string is padded to this length so quickly that looking it up is not worth while.
 const SHORT_PADDING: usize = 4 << 10;
@@ -35,7 +33,7 @@ impl<'a> Estimate<'a> {
     }
 
     pub fn is_long(&self) -> bool {
-        self.cost > LONG_COST
+        self.cost > self.keyspace.limits.long_cost
     }
 
     pub fn add_entry(&mut self, Entry { stamp, change }: &Entry) {

@@ -10,13 +10,7 @@ use model::Fingerprint;
 use super::entry::{Change, Effect, Entry};
 use crate::batch::{Action, Batch, Outcome};
 use crate::keyspace::{self, DATABASE_COUNT, Keyspace, Reader};
-
-/// The size of the replies after which the rest of a pipeline is left to another batch.
-const PIPELINE_REPLY_BYTES: usize = 1 << 20;
-
-/// The growth after which the same happens, so that the leader checks its limit again. A short
-/// command such as `SETBIT` can add 30 MiB.
-const PIPELINE_GROWTH_BYTES: u64 = 1 << 20;
+use crate::limits::Limits;
 
 /// The growth after which a transaction or a script adds no more data. The leader cannot check its
 /// limit in between, and an entry that exhausts the memory would do so again at every replay.
@@ -27,9 +21,6 @@ const HAS_GROWN: &str = "TOOLARGE This command has not run, because its transact
 
 /// The size of the replies after which a transaction returns errors in their place.
 const TRANSACTION_REPLY_BYTES: usize = 256 << 20;
-
-/// The keys that one sweep deletes. They take about a millisecond.
-const SWEPT_KEYS: usize = 1_000;
 
 /// The milliseconds by which a stamp must be behind the time of the log to set it back. No request
 /// waits that long, so a clock has been corrected.
@@ -64,6 +55,8 @@ struct Replies {
     all: Vec<Reply>,
     bytes: usize,
     is_transaction: bool,
+    /// The size at which a pipeline ends.
+    pipeline_bytes: usize,
 }
 
 impl State {
@@ -87,7 +80,7 @@ impl State {
                 return None;
             }
             Change::Sweep => {
-                self.keyspace.sweep(SWEPT_KEYS);
+                self.keyspace.sweep(self.keyspace.limits.swept_keys);
                 return None;
             }
             Change::Evict(victims) => {
@@ -113,7 +106,7 @@ impl State {
         }
         let mut reader = Reader::new(&self.keyspace, now, seed);
         let mut database = batch.database;
-        let mut replies = Replies::new(batch);
+        let mut replies = Replies::new(batch, &self.keyspace.limits);
         // A watched key must not have expired either.
         batch.watches.iter().for_each(|watch| _ = reader.version(watch.database, &watch.name));
         for action in &batch.actions {
@@ -160,7 +153,7 @@ impl State {
         mut perform: impl FnMut(&mut State, Invocation<'_>) -> Option<Reply>,
     ) -> Outcome {
         let mut database = batch.database;
-        let mut replies = Replies::new(batch);
+        let mut replies = Replies::new(batch, &self.keyspace.limits);
         let grown = self.keyspace.clock.grown;
         for (index, action) in batch.actions.iter().enumerate() {
             let seed = Fingerprint::of(&(ticket, index as u64));
@@ -192,7 +185,8 @@ impl State {
                 }
             };
             let growth = self.keyspace.clock.grown - grown;
-            let has_room = batch.is_transaction || growth < PIPELINE_GROWTH_BYTES;
+            let has_room =
+                batch.is_transaction || growth < self.keyspace.limits.pipeline_growth_bytes;
             if !replies.push(reply) || !has_room {
                 break;
             }
@@ -230,9 +224,14 @@ impl State {
 }
 
 impl Replies {
-    fn new(batch: &Batch) -> Replies {
+    fn new(batch: &Batch, limits: &Limits) -> Replies {
         let all = Vec::with_capacity(batch.actions.len());
-        Replies { all, bytes: 0, is_transaction: batch.is_transaction }
+        Replies {
+            all,
+            bytes: 0,
+            is_transaction: batch.is_transaction,
+            pipeline_bytes: limits.pipeline_reply_bytes,
+        }
     }
 
     /// Adds a reply, and returns whether the batch goes on.
@@ -243,7 +242,7 @@ impl Replies {
         }
         self.bytes += reply.bytes();
         self.all.push(reply);
-        self.is_transaction || self.bytes < PIPELINE_REPLY_BYTES
+        self.is_transaction || self.bytes < self.pipeline_bytes
     }
 }
 

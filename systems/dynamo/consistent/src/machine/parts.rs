@@ -15,9 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::entry::Entry;
 use super::execution::State;
 use crate::keyspace::{Clock, DATABASE_COUNT, Name, Presence, Slot};
-
-/// The size at which a part is full, in bytes.
-const PART_BYTES: usize = 256 << 10;
+use crate::limits::Limits;
 
 /// The size of an item or a field besides its names and values.
 const ITEM_BYTES: usize = 24;
@@ -63,6 +61,8 @@ enum Item {
     Queued(Entry),
     Subscription(NodeNumber, Topic, u32),
     Presence(NodeNumber, Presence),
+    /// The second item in a simulation. No served node writes it.
+    Limits(Limits),
 }
 
 /// The entries that wait for a rehearsal.
@@ -105,11 +105,14 @@ impl Part {
             let clock = state.keyspace.clock;
             let horizon = state.keyspace.tombstones.horizon;
             items.push(Item::Totals { clock, horizon, next_ticket: queue.next_ticket });
+            if state.keyspace.limits != Limits::SERVED {
+                items.push(Item::Limits(state.keyspace.limits));
+            }
         }
         let mut place = Place::decode(from).unwrap_or_default();
         let mut bytes = 0;
         while place.section < SECTIONS {
-            if bytes >= PART_BYTES {
+            if bytes >= state.keyspace.limits.part_bytes {
                 return (Part(items), Some(place.encode()));
             }
             bytes += ITEM_BYTES;
@@ -149,6 +152,7 @@ impl Part {
                     state.keyspace.channels.subscriptions.set(node, [(topic, count)]);
                 }
                 Item::Presence(node, it) => _ = state.keyspace.channels.nodes.insert(node, it),
+                Item::Limits(limits) => state.keyspace.limits = limits,
                 Item::Queued(entry) => queue.entries.push_back(Arc::new(entry)),
             }
         }
@@ -190,6 +194,7 @@ fn next_item(state: &State, queue: &Queue, place: &mut Place, bytes: &mut usize)
                 at(&state.keyspace.database(database).keys, place.rank)?,
                 place,
                 bytes,
+                state.keyspace.limits.part_bytes,
             )
             .into();
         }
@@ -198,11 +203,16 @@ fn next_item(state: &State, queue: &Queue, place: &mut Place, bytes: &mut usize)
     Some(item)
 }
 
-fn next_key((name, slot): &(Name, Slot), place: &mut Place, bytes: &mut usize) -> Item {
+fn next_key(
+    (name, slot): &(Name, Slot),
+    place: &mut Place,
+    bytes: &mut usize,
+    limit: usize,
+) -> Item {
     let mut fields = Vec::new();
     let mut rest = slot.object.iter_from(place.fields).peekable();
     *bytes += name.bytes.len();
-    while let Some((field, version)) = rest.next_if(|_| fields.is_empty() || *bytes < PART_BYTES) {
+    while let Some((field, version)) = rest.next_if(|_| fields.is_empty() || *bytes < limit) {
         let value = match &version.content {
             dynamo_types::Content::Value(value) => value.len(),
             _ => 0,

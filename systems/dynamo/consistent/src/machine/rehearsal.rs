@@ -11,10 +11,9 @@ use super::execution::{Invocation, State};
 use super::interface::Command;
 use super::scripts::Engine;
 
-/// The time and the size of the performances after which a rehearsal ends, so that the clients of
-/// the first scripts get their replies.
+/// The time of the performances after which a rehearsal ends, so that the clients of the first
+/// scripts get their replies.
 const ENOUGH_TIME: Duration = Duration::from_millis(20);
-const ENOUGH_BYTES: usize = 1 << 20;
 
 /// The time in the queue after which a script does not run. Its client has stopped waiting, and
 /// without this limit a few endless scripts would hold up all writes for minutes.
@@ -57,6 +56,7 @@ impl Rehearsal {
     /// Runs the first entries, and returns the command that lets all replicas do the same.
     pub fn run(self) -> Command {
         let Rehearsal { mut state, first, queue, engine, began } = self;
+        let enough_bytes = state.keyspace.limits.rehearsed_bytes;
         let mut progress = Progress::default();
         let mut performances = Vec::new();
         for (ticket, entry) in (first..).zip(&queue) {
@@ -64,7 +64,7 @@ impl Rehearsal {
             let mut own = Vec::new();
             state.execute(ticket, entry, |state, invocation| {
                 let may_end = !own.is_empty() && !invocation.is_in_transaction;
-                if progress.is_spoilt || may_end && progress.is_enough() {
+                if progress.is_spoilt || may_end && progress.is_enough(enough_bytes) {
                     return None;
                 }
                 let performance = progress.perform(engine, state, invocation, waited);
@@ -73,7 +73,7 @@ impl Rehearsal {
                 Some(reply)
             });
             performances.push(own);
-            if progress.is_spoilt || progress.is_enough() {
+            if progress.is_spoilt || progress.is_enough(enough_bytes) {
                 break;
             }
         }
@@ -82,8 +82,8 @@ impl Rehearsal {
 }
 
 impl Progress {
-    fn is_enough(&self) -> bool {
-        self.time >= ENOUGH_TIME || self.bytes >= ENOUGH_BYTES
+    fn is_enough(&self, bytes: usize) -> bool {
+        self.time >= ENOUGH_TIME || self.bytes >= bytes
     }
 
     fn perform(

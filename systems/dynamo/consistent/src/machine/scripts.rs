@@ -13,9 +13,6 @@ use super::execution::{Invocation, State};
 use crate::batch::Words;
 use crate::keyspace::{self, is_read};
 
-/// The most that the scripts of one batch write and reply. One message carries it, of up to 64 MiB.
-const MAX_EFFECT_BYTES: usize = 48 << 20;
-
 const TOO_LARGE: &str = "TOOLARGE The writes and the reply of a script have at most 48 MiB. \
     Nothing has changed.";
 
@@ -115,7 +112,9 @@ impl Host<'_> {
     fn record(&mut self, effect: Effect) -> Reply {
         self.bytes += effect.bytes();
         // Evictions of scripts are few, and the engine waits for them to make room.
-        if self.bytes > MAX_EFFECT_BYTES && !matches!(effect, Effect::Forget(_)) {
+        if self.bytes > self.state.keyspace.limits.effect_bytes
+            && !matches!(effect, Effect::Forget(_))
+        {
             return Reply::Error(TOO_LARGE.into());
         }
         let reply = self.state.apply(&effect);
@@ -140,7 +139,7 @@ impl Engine {
             Host { state, database, seed, refusal, grown, has_written: false, effects, bytes };
         let Ending { result, duration } = self.0(words, rights, &mut host);
         let result = match result {
-            Ok(reply) if host.bytes + reply.bytes() > MAX_EFFECT_BYTES => {
+            Ok(reply) if host.bytes + reply.bytes() > host.state.keyspace.limits.effect_bytes => {
                 Err(Reply::Error(TOO_LARGE.into()))
             }
             Ok(reply) => Ok(Performance { effects: host.effects, reply }),

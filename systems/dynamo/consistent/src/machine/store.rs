@@ -21,9 +21,6 @@ use crate::keyspace::{Census, DATABASE_COUNT, Event, Keyspace};
 /// others take about as much memory as they weigh.
 const WORD_ALLOCATION_BYTES: usize = 48;
 
-/// The most entries that one rehearsal gets.
-const REHEARSED_ENTRIES: usize = 1_024;
-
 /// The state that every replica keeps.
 ///
 /// Invariant: the queue is empty, or begins with a batch that has a script. Nothing changes while
@@ -53,6 +50,14 @@ impl Store {
         self.keyspace().clock.now
     }
 
+    /// Returns an empty store with other limits than the served ones.
+    #[cfg(feature = "lab")]
+    pub(crate) fn with_limits(limits: crate::limits::Limits) -> Store {
+        let mut store = Store::default();
+        store.state.keyspace.limits = limits;
+        store
+    }
+
     pub(crate) fn keyspace(&self) -> &Keyspace {
         &self.state.keyspace
     }
@@ -68,7 +73,13 @@ impl Store {
 
     /// Returns the rehearsal of the queue, which begins at a time in milliseconds since 1970.
     pub(crate) fn rehearsal(&self, engine: Engine, now: u64) -> Rehearsal {
-        let queue = self.queue.entries.iter().take(REHEARSED_ENTRIES).cloned().collect();
+        let queue = self
+            .queue
+            .entries
+            .iter()
+            .take(self.keyspace().limits.rehearsed_entries)
+            .cloned()
+            .collect();
         Rehearsal::new(self.state.clone(), self.queue.next_ticket, queue, engine, now)
     }
 

@@ -11,12 +11,10 @@ use model::{Fingerprint, Random};
 
 use crate::batch::{Action, Batch};
 use crate::keyspace::{Keyspace, Name, Place, Search, Use, Victim, is_read};
-
-/// The keys whose reads fill an entry, which takes about a millisecond.
-const USES_PER_ENTRY: usize = 1_024;
+use crate::limits::Limits;
 
 /// The keys beyond which reads go uncounted, while the log takes no entry.
-const MAX_UNLOGGED_KEYS: usize = 16 * USES_PER_ENTRY;
+const MAX_UNLOGGED_KEYS: usize = 16 * Limits::SERVED.uses_per_entry;
 
 /// The most entries with reads that one node has in flight.
 const MAX_USE_ENTRIES: usize = 8;
@@ -67,17 +65,17 @@ impl Reads {
         }
     }
 
-    pub fn is_enough_for_entry(&self) -> bool {
-        self.counts.len() >= USES_PER_ENTRY
+    pub fn is_enough_for_entry(&self, limits: &Limits) -> bool {
+        self.counts.len() >= limits.uses_per_entry
     }
 
     /// Returns the reads for the next entry, unless there are none or the log is behind.
-    pub fn begin_entry(&mut self) -> Option<Vec<Use>> {
+    pub fn begin_entry(&mut self, limits: &Limits) -> Option<Vec<Use>> {
         if self.counts.is_empty() || self.entries_in_flight >= MAX_USE_ENTRIES {
             return None;
         }
         self.entries_in_flight += 1;
-        let counts = self.counts.extract_if(.., |_, _| true).take(USES_PER_ENTRY);
+        let counts = self.counts.extract_if(.., |_, _| true).take(limits.uses_per_entry);
         Some(counts.map(|(place, count)| Use { place, count }).collect())
     }
 

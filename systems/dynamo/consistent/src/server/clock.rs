@@ -22,7 +22,12 @@ const NANOS_PER_MILLI: u64 = 1_000_000;
 impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns the milliseconds since 1970.
     pub(super) fn millis(&self, out: &Out<Self>) -> u64 {
-        self.clocks.time_of_day(out.time_of_day(), out.now()).0 / NANOS_PER_MILLI
+        self.millis_at(out.time_of_day(), out.now())
+    }
+
+    /// Returns the milliseconds since 1970, given its own time of day and its monotonic clock.
+    pub(crate) fn millis_at(&self, own: Moment, now: Moment) -> u64 {
+        self.clocks.time_of_day(own, now).0 / NANOS_PER_MILLI
     }
 
     /// Asks the connected nodes whose readings are due.
@@ -71,7 +76,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
 }
 
 /// Returns the time in an entry of an answer.
-fn time_in(command: &Ordered) -> Option<Moment> {
+pub(crate) fn time_in(command: &Ordered) -> Option<Moment> {
     match &command.body {
         ReplicatedCommand::Machine(Command::Change(entry))
             if command.origin.incarnation == ANSWER =>

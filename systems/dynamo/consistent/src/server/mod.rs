@@ -10,6 +10,8 @@ mod serving;
 mod state;
 mod waits;
 
+#[cfg(feature = "lab")]
+pub(crate) use clock::time_in;
 pub use interface::{Call, Response, Timer};
 pub use serving::Work;
 pub use state::{Member, Ordered, Server, Settings};

@@ -137,7 +137,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             && self.settings.eviction.tracks_usage()
         {
             self.reads.note(batch);
-            if self.reads.is_enough_for_entry() {
+            if self.reads.is_enough_for_entry(&self.store().keyspace().limits) {
                 self.log_reads(out);
             }
         }
@@ -227,7 +227,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
     }
 
     fn log_reads(&mut self, out: &mut Out<Self>) {
-        while let Some(uses) = self.reads.begin_entry() {
+        let limits = self.store().keyspace().limits;
+        while let Some(uses) = self.reads.begin_entry(&limits) {
             self.propose(Purpose::Uses, Change::Use(uses), out);
         }
     }
