@@ -21,9 +21,6 @@ pub(crate) const FIRST_SLOT: u64 = 1;
 /// The bytes that an entry takes besides its command.
 const ENTRY_BYTES: usize = 32;
 
-/// The batches that a group has in flight to one follower.
-const BATCHES_IN_FLIGHT: u32 = 4;
-
 /// Returns the seat of a member. Two members with the same seat cannot be in one group at a time.
 pub fn seat(member: NodeId) -> NodeId {
     NodeId(member.0 % NodeSet::CAPACITY as u16)
@@ -117,7 +114,7 @@ impl<M: Machine> Group<M> {
             has_pre_vote: true,
             election_timeout: timeout..timeout * 3 / 2,
             heartbeat_interval: settings.tick,
-            max_in_flight: BATCHES_IN_FLIGHT,
+            max_in_flight: settings.batches_in_flight,
             append_weight: settings.part_bytes,
             weight_of: weight::<M>,
             ..Setup::new(seat(me), 0)

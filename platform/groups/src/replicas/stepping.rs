@@ -12,9 +12,6 @@ use crate::group::{Group, seat, weight_of};
 use crate::interface::{Entry, Event, GroupId, Message, Origin, Record};
 use crate::machine::{Machine, Parent};
 
-/// The bytes of entries after which a flush ends its frame. A frame of the log has at most 64 MiB.
-const FRAME_BYTES: usize = 8 << 20;
-
 pub(crate) type Consensus<M> = Raft<Entry<<M as Machine>::Command>>;
 
 /// What a step leaves to do after its group is no longer borrowed.
@@ -28,7 +25,7 @@ impl<M: Machine> Groups<M> {
     /// Saves and sends what the groups have gathered. The caller repeats it until it has no effect.
     pub fn flush<P: Parent<M>>(&mut self, out: &mut Out<P>) {
         let mut bytes = 0;
-        while let Some(id) = self.dirty.pop_if(|_| bytes < FRAME_BYTES) {
+        while let Some(id) = self.dirty.pop_if(|_| bytes < self.settings.frame_bytes) {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             group.raft.flush(&mut self.effects.0);
             // The group is still marked, so this does not list it again.

@@ -20,12 +20,6 @@ use crate::group::{FIRST_SLOT, seat};
 use crate::interface::{GroupId, Message, Record, StatePart, Ticks};
 use crate::machine::{Machine, Parent};
 
-/// The number of states that a node sends to live peers at a time.
-const MAX_OUTGOING: usize = 4;
-
-/// The number of states that a node receives at a time.
-const MAX_INCOMING: usize = 4;
-
 /// The number of election timeouts without progress after which a transfer is given up. Until
 /// then it resumes where it was. In 10 s, a link of 1 Mbit/s carries one part of each transfer.
 const MAX_SILENT_TIMEOUTS: Ticks = 20;
@@ -287,7 +281,7 @@ impl<M: Machine> Groups<M> {
             // Two senders must not take turns in interrupting each other.
             Some(it) if it.source.0 != from => return None,
             None if self.is_congested || self.is_short_of_memory => return None,
-            None if self.transfers.incoming.len() >= MAX_INCOMING => return None,
+            None if self.transfers.incoming.len() >= self.settings.transfers => return None,
             _ if part.index == 0 => {}
             _ => return None,
         }
@@ -341,7 +335,7 @@ impl<M: Machine> Groups<M> {
 
     fn begin_transfers<P: Parent<M>>(&mut self, out: &mut Out<P>) {
         while self.transfers.outgoing.keys().filter(|(_, to)| self.is_live(*to)).count()
-            < MAX_OUTGOING
+            < self.settings.transfers
             && let Some(((id, to), is_replacement)) = self.transfers.wanted.pop_first()
         {
             let group = self.groups.get(&id).filter(|it| it.has_member(to) && self.is_live(to));

@@ -120,7 +120,8 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     pub fn begin_flush(&mut self, plan: Plan<T>, tree: &Tree, retention: Retention) -> &mut Flush {
         assert!(self.may_flush(), "One flush runs at a time, and pauses after a failure.");
         let merged = self.files_to_merge(plan.input, tree);
-        let flush = tree.flush(merged, retention, self.limits.block_bytes);
+        let mut flush = tree.flush(merged, retention, self.limits.block_bytes);
+        flush.write_bytes = self.limits.write_bytes.unwrap_or(flush.write_bytes);
         assert!(!self.files.contains_key(&flush.id()), "A flush overwrites no file.");
         self.flushing.running = Some(plan.tree);
         self.flushing.was_merge = matches!(plan.input, Input::SoundFiles | Input::AllFiles);

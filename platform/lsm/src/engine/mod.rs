@@ -88,6 +88,8 @@ pub struct Limits {
     pub cache_bytes: u64,
     /// The size of a block before compression.
     pub block_bytes: usize,
+    /// The output that a flush gathers before it writes, unless that is the usual 512 KiB.
+    pub write_bytes: Option<usize>,
     /// The most files of similar size that join a memtable.
     pub similar_files: usize,
     /// The pause after a flush that cannot write, and after a removal that fails.

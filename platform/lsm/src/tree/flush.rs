@@ -37,6 +37,7 @@ pub struct Flush {
     is_whole: bool,
     retention: Retention,
     block_bytes: usize,
+    pub(crate) write_bytes: usize,
     syncs: bool,
 }
 
@@ -83,7 +84,15 @@ impl Tree {
         let mut inputs = Tree::default();
         inputs.sealed = Some(sealed);
         inputs.files = self.files[kept..].to_vec();
-        Flush { id, inputs, is_whole: kept == 0, retention, block_bytes, syncs: true }
+        Flush {
+            id,
+            inputs,
+            is_whole: kept == 0,
+            retention,
+            block_bytes,
+            write_bytes: WRITE_BYTES,
+            syncs: true,
+        }
     }
 }
 
@@ -132,7 +141,7 @@ impl Flush {
                 if collector.keeps(&version) {
                     output.add(&version, self.block_bytes);
                 }
-                match output.bytes.len() < WRITE_BYTES {
+                match output.bytes.len() < self.write_bytes {
                     true => ControlFlow::Continue(()),
                     false => ControlFlow::Break(()),
                 }

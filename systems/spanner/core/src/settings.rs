@@ -6,6 +6,7 @@ pub use groups::Ticks;
 use lsm::engine::Limits;
 
 use crate::locality::Locality;
+use crate::registry::NUMBERS_AT_ONCE;
 
 /// The size of the largest key in bytes.
 pub const MAX_KEY: usize = 16 << 10;
@@ -37,6 +38,26 @@ pub struct Batches {
     pub(crate) visits: usize,
     /// The layers that the flush of a large memtable merges: that one and some files.
     pub(crate) layers: usize,
+    /// The blocks that one attempt of a request asks for.
+    pub(crate) misses: usize,
+    /// The blocks that a request keeps while it waits for more, if it can go on without them.
+    pub(crate) pins: usize,
+    /// The blocks that a long scan reads ahead.
+    pub(crate) blocks_ahead: usize,
+    /// The blocks that a flush gathers before it writes them.
+    pub(crate) written_blocks: usize,
+    /// The steps of sweeps in one tick.
+    pub(crate) sweep_steps: usize,
+    /// The numbers of ranges that a node uses of those that it takes at a time.
+    pub(crate) numbers: usize,
+    /// The ranges of one leader that move for the balance at a time.
+    pub(crate) moves: usize,
+    /// The entries that the successor of a leader may lack.
+    pub(crate) successor_lag: usize,
+    /// The multiple of [`Settings::lock_bytes`] that a split or an abdication hands over.
+    pub(crate) handed_shares: usize,
+    /// The requests in each of two successive half seconds that attract a leader.
+    pub(crate) attracting_requests: usize,
 }
 
 impl Batches {
@@ -53,21 +74,45 @@ impl Batches {
         // A round over a thousand takes 3 s, so idle ranges cost the same however many there are.
         visits: 16,
         layers: usize::MAX,
+        misses: 64,
+        pins: 256,
+        // 128 KiB.
+        blocks_ahead: 16,
+        // 512 KiB.
+        written_blocks: 64,
+        // They pass a million versions a second.
+        sweep_steps: 6,
+        numbers: NUMBERS_AT_ONCE as usize,
+        moves: 2,
+        // The range serves nothing until it has them.
+        successor_lag: 64,
+        // 1 MiB, or the locks of some 15,000 short keys.
+        handed_shares: 16,
+        // A transfer costs about as much as ten of them.
+        attracting_requests: 24,
     };
 
     /// Returns the served sizes, but none above a limit.
-    #[cfg(feature = "lab")]
-    pub(crate) fn at_most(limit: usize) -> Batches {
-        let Batches { named_pieces, pieces, reads, confirmations, routes, visits, layers } =
-            Self::SERVED;
+    pub fn at_most(limit: usize) -> Batches {
+        let served = Self::SERVED;
         Batches {
-            named_pieces: named_pieces.min(limit),
-            pieces: pieces.min(limit),
-            reads: reads.min(limit),
-            confirmations: confirmations.min(limit),
-            routes: routes.min(limit),
-            visits: visits.min(limit),
-            layers: layers.min(limit),
+            named_pieces: served.named_pieces.min(limit),
+            pieces: served.pieces.min(limit),
+            reads: served.reads.min(limit),
+            confirmations: served.confirmations.min(limit),
+            routes: served.routes.min(limit),
+            visits: served.visits.min(limit),
+            layers: served.layers.min(limit),
+            misses: served.misses.min(limit),
+            pins: served.pins.min(limit),
+            blocks_ahead: served.blocks_ahead.min(limit),
+            written_blocks: served.written_blocks.min(limit),
+            sweep_steps: served.sweep_steps.min(limit),
+            numbers: served.numbers.min(limit),
+            moves: served.moves.min(limit),
+            successor_lag: served.successor_lag.min(limit),
+            handed_shares: served.handed_shares.min(limit),
+            attracting_requests: served.attracting_requests.min(limit),
         }
     }
 }
@@ -132,6 +177,9 @@ pub struct Settings {
     pub scrub_bytes: u64,
     /// The least time from the beginning of one scrub of all files to that of the next.
     pub scrub_period: Ticks,
+    /// Whether a replica merges all its files once a quarter of them is garbage. A few keys are at
+    /// that share so soon that a simulation would keep no old removal.
+    pub merges_garbage: bool,
     /// The sizes of batches and windows.
     pub batches: Batches,
 }
@@ -171,6 +219,7 @@ impl Default for Settings {
             scrub_bytes: 200_000,
             // An hour.
             scrub_period: 72_000,
+            merges_garbage: true,
             batches: Batches::SERVED,
         }
     }
@@ -222,6 +271,7 @@ impl Settings {
         limits.urgent_bytes = limits.flush_bytes.midpoint(limits.congestion_bytes);
         limits.cache_bytes = self.memory_bytes / 8 * 3;
         limits.block_bytes = self.block_bytes;
+        limits.write_bytes = Some(self.batches.written_blocks * self.block_bytes);
         limits.similar_files = self.batches.layers - 1;
         limits.scrub_bytes = self.scrub_bytes;
         limits.scrub_period = self.scrub_period;

@@ -17,12 +17,6 @@ use model::NodeId;
 use crate::names::{CommitId, RangeId};
 use crate::range::{Loader, Portion, Range, RangePart, Slice, Staged, TreeId, write_file};
 
-/// The blocks that one attempt of a request asks for at most.
-pub(crate) const MAX_MISSES: usize = 64;
-
-/// The blocks that a request keeps while it waits for more, if it can go on without them.
-pub(crate) const MAX_PINS: usize = 256;
-
 /// The storage engine of a node. The leaders of some ranges wait for each block.
 pub(crate) type Engine = engine::Engine<TreeName, BTreeSet<RangeId>, FileRead>;
 pub(crate) type Job = engine::Job<FileRead>;

@@ -61,7 +61,7 @@ use monitors::Monitor;
 use served::Output;
 use simulator::timed::SECONDS;
 use simulator::{AnySubject, Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
-use spanner::{Reply, Settings};
+use spanner::{Batches, Reply, Settings};
 
 use clients::SqlClients;
 use host::{Host, Request};
@@ -125,6 +125,8 @@ parameters! {
         part_bytes: usize = 4_000 => [128],
         /// The number of versions after which a page of a scan ends.
         scan_versions: usize = 24 => [3, 8_192],
+        /// The most pieces, requests, entries or routes in any batch or window.
+        batch: usize = 256 => [1, 2],
     }
 }
 
@@ -154,6 +156,7 @@ impl Exhibit for Host {
         settings.groups.kept_bytes = 4_000;
         settings.split_bytes = lab.own.split_bytes;
         settings.scan_versions = lab.own.scan_versions;
+        settings.batches = Batches::at_most(lab.own.batch);
         settings.split_load = 200;
         settings.long_poll = 10;
         settings.lock_prefix = spanner_sql::INDEX_PREFIX_BYTES;
@@ -171,6 +174,7 @@ impl Exhibit for Host {
             Tuning { split_bytes: 0, .. } => Err("split_bytes takes a number above 0".into()),
             Tuning { part_bytes: 0, .. } => Err("part_bytes takes a number above 0".into()),
             Tuning { scan_versions: 0, .. } => Err("scan_versions takes a number above 0".into()),
+            Tuning { batch: 0, .. } => Err("batch takes a number above 0".into()),
             _ => Ok(()),
         }
     }

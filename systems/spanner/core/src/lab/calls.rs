@@ -53,7 +53,11 @@ impl Server {
                 }
                 return;
             }
-            Action::Rest => return self.is_resting = true,
+            Action::SetClock(millis) => return self.clock_error = millis,
+            Action::Rest => {
+                self.is_resting = true;
+                return self.set_slow_disk(false, out);
+            }
             Action::Disturb(disturbance) => return self.disturb(disturbance, out),
             Action::Time(asked, time) => {
                 (Caller::Nobody, Call::Machine(self.deployment.reading(asked, time)))
@@ -141,7 +145,7 @@ impl Server {
         }
     }
 
-    fn call(&mut self, caller: Caller, call: Call, out: &mut Out<Self>) {
+    pub(super) fn call(&mut self, caller: Caller, call: Call, out: &mut Out<Self>) {
         if self.running().is_some() {
             self.last_call += 1;
             let id = self.last_call;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lsm::tree::FileId;
 use model::{Epoch, Event, Invariant, Mark, NodeId, Protocol};
 use spanner_keys::{Refusal, Span};
 
@@ -9,6 +10,7 @@ use super::disk::{Drive, are_equal};
 use super::interface::{Action, Message, Request};
 use super::server::Server;
 use crate::message::{RangeRequest, Step};
+use crate::work::Job;
 use crate::{Counts, Member, Mutant, Node, Range, RangeId};
 
 impl Protocol for Server {
@@ -17,7 +19,7 @@ impl Protocol for Server {
     const INVARIANTS: &'static [Invariant<Self>] = super::invariants::ALL;
 
     const MARKS: &'static [Mark<Self>] = &[
-        Mark { name: "a range splits", seen: |_, it| has(it, |counts| counts.splits) },
+        Mark { name: "a range splits", seen: |_, it| has_split(it) },
         Mark { name: "two ranges merge", seen: |_, it| has(it, |counts| counts.merges) },
         Mark { name: "a replica moves", seen: |_, it| has(it, |counts| counts.moves) },
         Mark { name: "a transaction is wounded", seen: |_, it| has(it, |counts| counts.wounds) },
@@ -117,6 +119,24 @@ impl Protocol for Server {
             },
         },
         Mark { name: "a read waits for a file", seen: |_, it| has(it, |it| it.fetched_blocks) },
+        Mark {
+            name: "a range splits while a file is read",
+            seen: |_, it| has_split(it) && it.drive.has_job(is_read),
+        },
+        Mark {
+            name: "a range splits while a file is removed",
+            seen: |_, it| has_split(it) && it.drive.has_job(|job| matches!(job, Job::Remove(_))),
+        },
+        Mark {
+            name: "a node begins to remove a file",
+            seen: |event, _| {
+                matches!(event, Event::Message(_, Message::Node(.., crate::Message::Unlinked(_))))
+            },
+        },
+        Mark {
+            name: "a node restarts with a file that no replica needs",
+            seen: |event, it| matches!(event, Event::Start) && unused_file(it).is_some(),
+        },
         Mark { name: "writes wait for a flush", seen: |_, it| it.flushed.stalls > 0 },
         Mark {
             name: "a node restarts inside a flush",
@@ -144,6 +164,7 @@ impl Protocol for Server {
     fn is_periodic(message: &Message) -> bool {
         match message {
             Message::Node(_, _, message) => message.is_periodic(),
+            Message::Timed(_) => true,
             Message::Refused(..) | Message::Synced(_) => false,
         }
     }
@@ -164,8 +185,7 @@ impl Protocol for Server {
             if node.misplaced_ranges() > 0 {
                 return Err(format!("{me} still leads a range that localities would move."));
             }
-            let is_used = |file| node.replicas().any(|it| it.2.file_ids().any(|id| id == file));
-            if let Some(file) = server.drive.ids().find(|file| !is_used(*file)) {
+            if let Some(file) = unused_file(server) {
                 return Err(format!("{me} still has the file {file}, which no replica needs."));
             }
             for (id, _, range) in node.replicas() {
@@ -210,6 +230,21 @@ fn check_claimant(nodes: &[&Node], node: &Node, id: RangeId) -> Result<(), Strin
         return Err(format!("{} still takes {claimant} for the leader of {id}.", node.member.id()));
     }
     Ok(())
+}
+
+/// Returns a file of a server that none of its replicas has.
+fn unused_file(server: &Server) -> Option<FileId> {
+    let node = server.node.as_ref()?;
+    let is_used = |file| node.replicas().any(|it| it.2.file_ids().any(|id| id == file));
+    server.drive.ids().find(|file| !is_used(*file))
+}
+
+fn has_split(server: &Server) -> bool {
+    has(server, |counts| counts.splits)
+}
+
+fn is_read(job: &Job) -> bool {
+    matches!(job, Job::Fetch(_) | Job::Read(_))
 }
 
 /// Returns whether a count has grown since the last flush.

@@ -26,7 +26,7 @@ pub(super) const BEGINNING: Moment = Moment(100 * SECONDS);
 const RACING: Id = 100_000;
 const FOLLOWING: Id = 200_000;
 
-/// The numbers of the requests that follow an election, a split or a merge.
+/// The numbers of the requests that follow an election, a split, a merge or a slow job.
 const REACTING: Range<Id> = 300_000..300_150;
 
 /// Most plans have few operations, so the n-th stands for this many divided by n. Their numbers are
@@ -131,6 +131,7 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.askers.push((node, asked));
             }
             InterfaceEvent::Indication(_, Response::Leads(keys)) => self.react(&keys, now),
+            InterfaceEvent::Indication(_, Response::Stalls(keys)) => self.reshape(&keys, now),
             InterfaceEvent::Crash(node) => self.running.retain(|_, server| *server != node),
             _ => {}
         }
@@ -174,18 +175,36 @@ impl RunClients<'_> {
 
     /// Plans requests for the first moments of a leader: transactions, and the next change.
     fn react(&mut self, keys: &Range<Key>, now: u64) {
-        for id in self.unused.by_ref().take(3) {
+        for id in Vec::from_iter(self.unused.by_ref().take(3)) {
             let mut random = Random::child(self.seed, &format!("reaction {id}"));
-            let member = self.operator.members.start
-                + random.below(self.operator.members.len() as u64) as u16;
+            let member = self.draw_member(&mut random);
             let action = match random.below(12) {
                 0..3 => Action::Advise(keys.start, Advice::Merge),
-                3 => Action::Advise(keys.start, Advice::LeadAt(NodeId(member))),
+                3 => Action::Advise(keys.start, Advice::LeadAt(member)),
                 _ => Action::Run(Script::draw_within(keys, &mut random)),
             };
             let delay = [0, 0, 20, 200][random.below(4) as usize] * MILLIS;
             self.reactions.insert((now + delay, id), (random.bits() as u16, action));
         }
+    }
+
+    /// Plans a change of a range while a job on its files runs.
+    fn reshape(&mut self, keys: &Range<Key>, now: u64) {
+        let Some(id) = self.unused.next() else { return };
+        let mut random = Random::child(self.seed, &format!("reaction {id}"));
+        let key = keys.start + random.below(keys.len() as u64) as Key;
+        let action = match random.below(6) {
+            0..3 => Action::Split(key),
+            3 => Action::Advise(key, Advice::Merge),
+            4 => Action::Advise(key, Advice::MoveTo(self.draw_member(&mut random))),
+            _ => Action::Run(Script::draw_within(keys, &mut random)),
+        };
+        self.reactions.insert((now, id), (random.bits() as u16, action));
+    }
+
+    fn draw_member(&self, random: &mut Random) -> NodeId {
+        let members = &self.operator.members;
+        NodeId(members.start + random.below(members.len() as u64) as u16)
     }
 
     fn next_to_rest(&self) -> Option<NodeId> {

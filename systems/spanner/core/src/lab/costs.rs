@@ -168,6 +168,6 @@ pub(super) fn responses(simulation: &mut Simulation<'_>) -> Vec<(NodeId, Respons
         .client_events()
         .into_iter()
         .filter_map(response)
-        .filter(|(_, it)| !matches!(it, Response::Leads(_)))
+        .filter(|(_, it)| !matches!(it, Response::Leads(_) | Response::Stalls(_)))
         .collect()
 }

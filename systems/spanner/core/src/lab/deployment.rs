@@ -25,6 +25,8 @@ pub(super) struct Deployment {
     /// The error that its time service claims, and the size of the error that it may have.
     pub(super) bound: Duration,
     pub(super) skew: Duration,
+    /// One in this many jobs on files is slow, or none if it is 0.
+    pub(super) slow_jobs: u32,
 }
 
 impl Deployment {

@@ -1,17 +1,19 @@
 //! The files of a simulated server, and the threads that work on them.
 //!
-//! A job takes up to 30 ms. Its changes become records of the server's own log, so a crash keeps
-//! them in the order in which they were made. The crate `lsm` has the tests of torn files.
+//! Most jobs take up to 30 ms, and a few outlast a split or a merge. The changes of a job become
+//! records of the server's own log, so a crash keeps them in the order in which they were made. The
+//! crate `lsm` has the tests of torn files.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
-use std::ops::ControlFlow;
+use std::ops::{self, ControlFlow};
 use std::time::Duration;
 
 use bytes::Bytes;
 use groups::Machine;
 use lsm::drive::Mount;
+use lsm::engine::Read as _;
 use lsm::table::Cache;
 use lsm::tree::{FileId, Flush, Flushed, Pins, Position, Reader};
 use model::{NodeId, Out};
@@ -19,12 +21,16 @@ use served::Work as _;
 use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
+use super::script::keys_of;
 use super::server::Server;
 use crate::range::{Change, Range, Staged, Version};
 use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
 
 const LONGEST_JOB: Duration = Duration::from_millis(30);
+
+/// The time of a slow job.
+const SLOW_JOB: ops::Range<Duration> = Duration::from_millis(100)..Duration::from_millis(600);
 
 /// The jobs that read at a time.
 const READERS: usize = 2;
@@ -92,6 +98,11 @@ impl Drive {
     /// Returns the files that it has.
     pub(super) fn ids(&self) -> impl Iterator<Item = FileId> {
         self.files.keys().filter_map(|name| FileId::of_name(name))
+    }
+
+    /// Returns whether a job that passes a test is waiting or running.
+    pub(super) fn has_job(&self, test: fn(&Job) -> bool) -> bool {
+        self.jobs.values().any(|work| test(&work.job))
     }
 
     /// Lets a byte of a file read wrong until the next crash. A number chooses both.
@@ -231,22 +242,51 @@ fn has_last_copy(node: &Node, file: FileId) -> bool {
     })
 }
 
+/// Returns whether a job may work on the files of a replica. No replica has a removed file, so any
+/// that has files stands in.
+fn concerns(job: &Job, range: &Range) -> bool {
+    match job {
+        Job::Flush(flush) => {
+            range.trees().any(|(_, tree)| tree.sealed().is_some_and(|it| it.1 == flush.id()))
+        }
+        Job::Fetch(fetch) => range.file_ids().any(|file| file == fetch.first().0),
+        Job::Read(read) => {
+            range.file_ids().any(|file| read.files().iter().any(|it| it.id() == file))
+        }
+        _ => range.files().next().is_some(),
+    }
+}
+
 impl Server {
     /// Begins the work that the node has.
     pub(super) fn begin_jobs(&mut self, out: &mut Out<Self>) {
         if self.has_exited {
             return;
         }
-        let Some(node) = self.node.as_mut() else { return };
-        let drive = &mut self.drive;
-        loop {
+        while let Some(node) = &mut self.node {
+            let drive = &mut self.drive;
             let ordered = drive.jobs.values().filter(|work| work.is_ordered()).count();
             let Some(work) = node.next_work(drive.jobs.len() - ordered < READERS) else { return };
+            let is_next = ordered == 0 || !work.is_ordered();
             drive.last_job += 1;
-            if ordered == 0 || !work.is_ordered() {
-                out.set(Timer::Job(drive.last_job), Duration::ZERO..LONGEST_JOB);
-            }
             drive.jobs.insert(drive.last_job, work);
+            if is_next {
+                self.run_job(self.drive.last_job, out);
+            }
+        }
+    }
+
+    /// Sets the time at which a job ends. Tells the clients which keys a slow one concerns.
+    fn run_job(&self, number: u64, out: &mut Out<Self>) {
+        let odds = self.deployment.slow_jobs;
+        if self.is_resting || odds == 0 || out.choose(odds) != odds - 1 {
+            return out.set(Timer::Job(number), Duration::ZERO..LONGEST_JOB);
+        }
+        out.set(Timer::Job(number), SLOW_JOB);
+        let job = &self.drive.jobs[&number].job;
+        let mut replicas = self.node.iter().flat_map(Node::replicas);
+        if let Some((_, _, range)) = replicas.find(|(_, _, range)| concerns(job, range)) {
+            out.indicate(Response::Stalls(keys_of(range.span())));
         }
     }
 
@@ -295,7 +335,7 @@ impl Server {
         if let Some((next, _)) = next
             && work.is_ordered()
         {
-            out.set(Timer::Job(*next), Duration::ZERO..LONGEST_JOB);
+            self.run_job(*next, out);
         }
         self.with_node(out, |node, out| node.end_work(work, out));
     }

@@ -55,6 +55,8 @@ pub enum Action {
     Time(Moment, Moment),
     /// Announces that the server crashes no more, and that no requests follow. It has no response.
     Rest,
+    /// Puts the time of day this many milliseconds ahead, until a crash. It has no response.
+    SetClock(i32),
 }
 
 /// The response to a request.
@@ -76,6 +78,8 @@ pub enum Response {
     Misstates(String),
     /// The answer to [`Action::Salvage`].
     Salvaged(Id, Remains),
+    /// A job on the files of these keys will take long.
+    Stalls(Range<Key>),
 }
 
 /// The data that a survivor keeps.
@@ -97,6 +101,8 @@ pub enum Message {
     Refused(NodeId, NodeId),
     /// A server tells itself that the effect of a request is durable.
     Synced(Id),
+    /// A server tells itself that the records of this time are durable.
+    Timed(Moment),
 }
 
 /// A timer of a server.
@@ -144,6 +150,7 @@ impl Display for Request {
             Action::Wipe => f.write_str("wipe"),
             Action::Disturb(disturbance) => disturbance.fmt(f),
             Action::Time(_, time) => write!(f, "the true time is {time}"),
+            Action::SetClock(millis) => write!(f, "clock {millis:+}ms"),
             Action::Rest => f.write_str("rest"),
         }
     }
@@ -158,6 +165,7 @@ impl Display for Response {
             Response::Saw(id, seen) => write!(f, "#{id} has read {} keys", seen.len()),
             Response::Exists(id, key) => write!(f, "#{id} finds key {key}"),
             Response::Leads(keys) => write!(f, "leads {keys:?}"),
+            Response::Stalls(keys) => write!(f, "stalls on the files of {keys:?}"),
             Response::Misstates(why) => f.write_str(why),
             Response::Salvaged(id, it) => write!(f, "#{id} keeps all up to {}", it.proven.0),
             Response::AsksTime(_) => f.write_str("asks for the time"),
@@ -170,6 +178,7 @@ impl Display for Message {
         match self {
             Message::Node(_, _, message) => message.fmt(f),
             Message::Refused(_, member) => write!(f, "Refused {member}"),
+            Message::Timed(began) => write!(f, "Timed since {began}"),
             Message::Synced(id) => write!(f, "Synced #{id}"),
         }
     }

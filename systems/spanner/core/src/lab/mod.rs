@@ -5,7 +5,8 @@
 //! keys. Some transactions are patient, and some skip or withdraw the reads that meet locks.
 //! Meanwhile ranges split, merge and move, and an operator adds members, removes them and loses
 //! their disks. Besides the simulator's faults, single kinds of messages are lost, delayed and
-//! repeated (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`).
+//! repeated (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node
+//! learns when its syncs are slow (`pace.rs`).
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -19,8 +20,8 @@
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
 //!
-//! `--set rot=true --set operator=false` damages the files, and `--set jumps=true` lets the time of
-//! day jump. Graceful stops, size limits and jumps of the monotonic clock are not simulated.
+//! Half of the runs draw small limits, and some of those damage files or let the time of day jump.
+//! Graceful stops and jumps of the monotonic clock are not simulated.
 
 mod audit;
 mod calls;
@@ -36,6 +37,7 @@ mod invariants;
 mod monitor;
 mod opacity;
 mod operator;
+mod pace;
 mod regions;
 mod replay;
 mod script;
@@ -63,6 +65,13 @@ use monitor::ExternalConsistency;
 pub use regions::measures as measure_regions;
 use script::{Change, KEYS, Key, Mode, Script, Step};
 pub use server::Server;
+
+/// The errors to which a time of day is set, in milliseconds: within the error of TrueTime, above
+/// a lease, and above the whole run.
+const CLOCK_ERRORS: [i32; 6] = [0, -10, -3_000, -60_000, 10, 3_000];
+
+/// The shortest lease, and the shortest retention.
+const SHORTEST: Duration = Duration::from_millis(400);
 
 /// Returns the exhibits of Spanner. The first is the served node.
 #[inline(never)] // Otherwise every caller compiles them again.
@@ -108,9 +117,13 @@ impl Family<Server> for Databases {
             13..17 => Action::Advise(key, Advice::LeadAt(member)),
             17..21 => Action::Salvage,
             21..24 if lab.own.rot && founders(lab) > 1 => Action::Rot(random.bits() as u16),
+            24..27 if lab.own.jumps => {
+                Action::SetClock(CLOCK_ERRORS[random.below(CLOCK_ERRORS.len() as u64) as usize])
+            }
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
+            27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),
             _ => Action::Run(Script::draw(random)),
         };
         Some(Request { id: count + 1, action })
@@ -134,7 +147,7 @@ parameters! {
         /// clocks leave the bound, and stop serving.
         drift: u32 = MAX_DRIFT_PPM,
         /// Whether the time of day jumps.
-        jumps: bool = false,
+        jumps: bool = false => [true],
         /// Whether nodes trust the time services of their machines, instead of each other's clocks.
         machine_time: bool = false => [false, true],
         /// The error that those services claim.
@@ -152,7 +165,7 @@ parameters! {
         /// The memory of a node for its data, in bytes. The rest is in files.
         memory_bytes: u64 = 4_000 => [1_000, 1 << 30],
         /// Whether files of the first server rot. The last copy of a range recovers.
-        rot: bool = false,
+        rot: bool = false => [false, true],
         /// The bytes that may be in flight to one peer.
         window_bytes: u64 = 5 << 20 => [2_000, 5 << 20],
         /// The ticks without an answer after which a call fails.
@@ -161,10 +174,26 @@ parameters! {
         lease: Duration = Duration::from_secs(1) => [Duration::from_millis(400)],
         /// The time for which an old version stays readable.
         retention: Duration = Duration::from_secs(2) => [Duration::from_secs(1)],
-        /// The most pieces, requests, routes, replicas or layers in any batch or window.
-        batch: usize = 64 => [1, 2],
+        /// The most pieces, requests, blocks, entries or transfers in any batch or window.
+        batch: usize = 256 => [1, 2, 3],
         /// The regions to which the servers are dealt out in turn. The first is preferred.
         regions: u16 = 1 => [2, 3],
+        /// Whether clients remove many keys, the retention is the shortest, and garbage causes no
+        /// merge of files. Old removals then lie in newer files than the versions that they hide.
+        removals: bool = false => [true],
+        /// The size of a block of a file, in bytes.
+        block_bytes: usize = 64 => [1, 400],
+        /// The number of versions after which a page of a scan or a step of a sweep ends.
+        scan_versions: usize = 6 => [2, 100],
+        /// The bytes of records after which a node leaves other ranges to its next flush.
+        frame_bytes: usize = 8 << 20 => [1, 200],
+        /// The size of a node's replicas above which only removals commit, in bytes.
+        max_bytes: u64 = 4 << 30 => [1_500, 4_000],
+        /// The size of the largest transaction, in bytes.
+        transaction_bytes: u64 = 512 << 20 => [300],
+        /// One in this many jobs on files is slow, and clients change a range meanwhile. With 0,
+        /// none is.
+        slow_jobs: u32 = 64 => [0, 8],
     }
 }
 
@@ -214,7 +243,7 @@ impl Exhibit for Server {
         let (servers, founders) = (lab.nodes as u16, founders(lab));
         let settings = Settings { locality: locality(&lab.own, address), ..settings(&lab.own) };
         let mutant = lab.mutant;
-        let Tuning { bound, skew, .. } = lab.own;
+        let Tuning { bound, skew, slow_jobs, .. } = lab.own;
         let voter_limit = voter_limit(&lab.own);
         Server::new(Deployment {
             address,
@@ -225,12 +254,12 @@ impl Exhibit for Server {
             mutant,
             bound,
             skew,
+            slow_jobs,
         })
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         let Tuning { founders, split_bytes, part_bytes, lease, retention, .. } = lab.own;
-        let shortest = Duration::from_millis(400);
         let counts = [
             ("founders", founders.into()),
             ("split_bytes", split_bytes),
@@ -239,6 +268,9 @@ impl Exhibit for Server {
             ("patience", lab.own.patience),
             ("regions", lab.own.regions.into()),
             ("batch", lab.own.batch as u64),
+            ("block_bytes", lab.own.block_bytes as u64),
+            ("scan_versions", lab.own.scan_versions as u64),
+            ("frame_bytes", lab.own.frame_bytes as u64),
         ];
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
         if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
@@ -253,8 +285,8 @@ impl Exhibit for Server {
         if lab.own.bound.max(lab.own.skew) > Duration::from_secs(10) {
             return Err("bound and skew take at most 10s".into());
         }
-        match [("lease", lease), ("retention", retention)].iter().find(|it| it.1 < shortest) {
-            Some((name, _)) => Err(format!("{name} takes at least {shortest:?}")),
+        match [("lease", lease), ("retention", retention)].iter().find(|it| it.1 < SHORTEST) {
+            Some((name, _)) => Err(format!("{name} takes at least {SHORTEST:?}")),
             None => settings(&lab.own).clock.check(),
         }
     }
@@ -329,16 +361,28 @@ fn settings(tuning: &Tuning) -> Settings {
         ..tiny.clock
     };
     let Tuning { merge_bytes, lock_bytes, window_bytes, patience, .. } = *tuning;
-    let groups = groups::Settings { part_bytes, window_bytes, ..tiny.groups };
+    let groups = groups::Settings {
+        part_bytes,
+        window_bytes,
+        batches_in_flight: tuning.batch.min(tiny.groups.batches_in_flight as usize) as u32,
+        transfers: tuning.batch.min(tiny.groups.transfers),
+        frame_bytes: tuning.frame_bytes,
+        ..tiny.groups
+    };
     Settings {
         clock,
         groups,
         split_bytes,
         lease,
-        retention,
+        retention: if tuning.removals { SHORTEST } else { retention },
         merge_bytes,
         lock_bytes,
         memory_bytes: tuning.memory_bytes,
+        block_bytes: tuning.block_bytes,
+        merges_garbage: !tuning.removals,
+        scan_versions: tuning.scan_versions,
+        max_bytes: tuning.max_bytes,
+        max_transaction_bytes: tuning.transaction_bytes,
         scrub_period: if tuning.rot { 20 } else { tiny.scrub_period },
         patience,
         long_poll: patience.div_ceil(2),

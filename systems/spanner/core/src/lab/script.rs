@@ -139,11 +139,18 @@ impl Script {
         Script { mode, steps, changes, pause: 0, is_cancelled: false, is_patient: false, waiting }
     }
 
-    /// Returns a transaction that needs every range, and that every lock blocks.
+    /// Returns a transaction that needs every range, and that every lock blocks. It removes a key,
+    /// so that a full node takes it too.
     pub fn audit() -> Script {
         let all =
             Step::Scan { keys: 0..KEYS, limit: u32::MAX, is_reversed: false, is_filtered: false };
-        Script::new(Mode::Locked(Lock::Exclusive), vec![all], vec![Change::Put(0)])
+        let changes = vec![Change::Put(0), Change::Delete(KEYS - 1)];
+        Script::new(Mode::Locked(Lock::Exclusive), vec![all], changes)
+    }
+
+    /// Returns the audit with one call for all keys, whereas a scan needs one for each page.
+    pub fn short_audit() -> Script {
+        Script { steps: vec![Step::Get((0..KEYS).collect())], ..Script::audit() }
     }
 
     /// Draws a transaction.
@@ -204,6 +211,16 @@ impl Script {
                 ..Script::new(locked, gets(&[one, other, far, one]), Vec::new())
             },
         }
+    }
+
+    /// Draws a transaction that removes a key. A few set all keys that can be removed instead.
+    pub fn draw_removal(random: &mut Random) -> Script {
+        let changes = if random.chance(1, 8) {
+            (REGISTERS..KEYS).map(Change::Put).collect()
+        } else {
+            vec![Change::Delete(REGISTERS + random.below((KEYS - REGISTERS).into()) as Key)]
+        };
+        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes)
     }
 
     /// Returns the value that each written key has after the transaction with this number.

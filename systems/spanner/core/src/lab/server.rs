@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use model::{Choices, Effect, NodeId, Out, Process, Random};
+use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use served::{Connection, Input, Output, Peers};
+use simulator::timed::MILLIS;
 use spanner_keys::Timestamp;
 
 use super::audit::{Audit, Reign};
@@ -13,6 +14,7 @@ use super::deployment::Deployment;
 use super::disk::Drive;
 use super::disturbance::Disturbed;
 use super::interface::{Members, Message, Record, Request, Response, Timer};
+use super::pace::Pace;
 use super::script::{Id, Outcome, keys_of};
 use super::session::Session;
 use crate::{Counts, Node, RangeId};
@@ -41,6 +43,9 @@ pub struct Server {
     /// Whether it drops the ceilings of TrueTime. A node saves them as long as it runs, and they
     /// would hide any other record that it saves at rest.
     pub(super) is_resting: bool,
+    /// The milliseconds by which its time of day is ahead of the simulator's.
+    pub(super) clock_error: i32,
+    pub(super) pace: Pace,
     pub(super) audit: Audit,
     /// The counts of its node before the last flush.
     pub(super) flushed: Counts,
@@ -64,6 +69,8 @@ impl Server {
             known: Timestamp::default(),
             disturbed: None,
             is_resting: false,
+            clock_error: 0,
+            pace: Pace::default(),
             audit: Audit::default(),
             flushed: Counts::default(),
             reigns: BTreeMap::new(),
@@ -84,7 +91,8 @@ impl Server {
         let Some(node) = self.node.as_mut().filter(|_| !self.has_exited) else { return };
         let mut child = Out::new(mem::replace(out.choices(), Choices::Seeded(Random::new(0))));
         child.set_now(out.now());
-        child.set_time_of_day(out.time_of_day());
+        let error = i64::from(self.clock_error) * MILLIS as i64;
+        child.set_time_of_day(Moment(out.time_of_day().0.saturating_add_signed(error)));
         run(node, &mut child);
         mem::swap(out.choices(), child.choices());
         let me = node.member.id();
@@ -122,6 +130,7 @@ impl Server {
                 self.callers.clear();
             }
         }
+        let has_saved = effects.iter().any(|effect| matches!(effect, Effect::Save(_)));
         let is_peer = |to| {
             to == me
                 || self.callers.contains(&to)
@@ -142,6 +151,9 @@ impl Server {
                 Effect::Cancel(timer) => out.cancel(Timer::Node(me, timer)),
                 Effect::Indicate(output) => outputs.push(output),
             }
+        }
+        if has_saved {
+            self.time_sync(out);
         }
         outputs
     }
@@ -185,6 +197,7 @@ impl Server {
             self.stop(out);
             out.save(Record::Emptied(joined.clone()));
             self.recover(Record::Emptied(joined));
+            self.pace = Pace::default();
             (self.has_exited, self.peers) = (false, Peers::default());
             // A crash that undoes this is harmless: the new member has nothing durable either.
             self.start(out);
@@ -267,6 +280,7 @@ impl Process for Server {
             Message::Refused(by, to) if self.runs(to) => {
                 self.report(Connection::RemovedBy(by), out);
             }
+            Message::Timed(began) => self.end_timed_sync(began, out),
             Message::Synced(id) => out.indicate(Response::Answer(id, true)),
             Message::Node(..) | Message::Refused(..) => {}
         }

@@ -13,7 +13,6 @@ use crate::mutant::Mutant;
 use crate::names::{CommitId, TransactionId};
 use crate::range::{Change, Preparation, RangeCommand, Target, Writes};
 use crate::spans::{ITEM_BYTES, Keys, between};
-use crate::work::{MAX_MISSES, MAX_PINS};
 
 pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
 
@@ -232,13 +231,13 @@ fn refusal(
             Ok(None) => {}
             Err(_) => _ = first_miss.get_or_insert(place),
         }
-        if reader.misses() >= MAX_MISSES {
+        if reader.misses() >= cx.local.settings.batches.misses {
             break;
         }
     }
     let Some(first_miss) = first_miss else { return Ok(None) };
     let fetches = reader.into_fetches();
-    if first_miss > parked.checked && parked.needs.pins.len() >= MAX_PINS {
+    if first_miss > parked.checked && parked.needs.pins.len() >= cx.local.settings.batches.pins {
         parked.needs.pins.clear();
     }
     parked.checked = first_miss;

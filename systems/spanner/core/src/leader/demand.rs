@@ -9,18 +9,14 @@ use model::NodeId;
 use spanner_keys::Read;
 
 use crate::message::RangeRequest;
-use crate::settings::Ticks;
+use crate::settings::{Settings, Ticks};
 
 /// The time over which requests are counted: half a second.
 const WINDOW: Ticks = 10;
 
-/// The requests in each of two successive windows that attract the leader. A transfer costs about
-/// as much as ten of them.
-const ATTRACTING_REQUESTS: u64 = 24;
-
-/// The requests in one window that keep the leader. They are fewer, so that it does not go back and
-/// forth at the threshold.
-const KEEPING_REQUESTS: u64 = ATTRACTING_REQUESTS / 4;
+/// This share of the requests that attract a leader keeps it. They are fewer, so that it does not
+/// go back and forth at the threshold.
+const KEEPING_DIVISOR: u64 = 4;
 
 /// The time for which the leader stays after such a window: half a minute.
 const STAY: Ticks = 60 * WINDOW;
@@ -69,7 +65,7 @@ impl Demand {
     }
 
     /// Ends the window if it is over. An idle leader gets few ticks, so that can be long.
-    pub fn review(&mut self, me: NodeId, now: Ticks) {
+    pub fn review(&mut self, me: NodeId, now: Ticks, settings: &Settings) {
         let length = now - self.since;
         if length < WINDOW {
             return;
@@ -79,10 +75,11 @@ impl Demand {
         let main = counts.into_iter().find(|(_, count)| total - count <= total / OTHERS_DIVISOR);
         let main = main.map(|(node, _)| node);
         let rate = total * WINDOW / length;
-        if main == Some(me) && rate >= KEEPING_REQUESTS {
+        let attracting = settings.batches.attracting_requests as u64;
+        if main == Some(me) && rate >= attracting / KEEPING_DIVISOR {
             self.stays_until = now + STAY;
         }
-        let attractor = if rate >= ATTRACTING_REQUESTS { main } else { None };
+        let attractor = if rate >= attracting { main } else { None };
         self.attractors = [attractor, self.attractors[0]];
         self.since = now;
     }

@@ -17,7 +17,7 @@ use crate::mutant::Mutant;
 use crate::names::TransactionId;
 use crate::range::{Budget, RangeCommand, Seen, Target};
 use crate::spans::{Keys, widen};
-use crate::work::{self, MAX_MISSES, MAX_PINS};
+use crate::work;
 
 impl Leader {
     /// Serves as many of the reads as fit into one answer.
@@ -41,7 +41,7 @@ impl Leader {
             let pins = &parked.needs.pins;
             let seen = match read_first(&reads.reads[place..], at, &mut budget, pins, cx) {
                 Ok(seen) => seen,
-                Err(_) if place > 0 && pins.len() >= MAX_PINS => break,
+                Err(_) if place > 0 && pins.len() >= cx.local.settings.batches.pins => break,
                 Err(fetches) => return self.await_read(fetches, parked, cx),
             };
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
@@ -204,7 +204,7 @@ fn read_first(
             Ok(seen)
         }
         Err(Missing { .. }) => {
-            for read in reads.iter().take(MAX_MISSES).skip(1) {
+            for read in reads.iter().take(cx.local.settings.batches.misses).skip(1) {
                 if let Read::Get(key) = read {
                     _ = cx.range.written_at(key, &mut reader);
                 }

@@ -39,10 +39,6 @@ const SAMPLES: usize = 16;
 /// A range is quiet below this share of the load at which it splits.
 const QUIET_SHARE: u64 = 16;
 
-/// A split or an abdication hands over this many times [`Settings::lock_bytes`]. That is 1 MiB, or
-/// the locks of some 15,000 short keys.
-const HANDED_SHARES: usize = 16;
-
 /// The requests in the current window.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Load {
@@ -102,7 +98,7 @@ impl Leader {
     ) {
         let now = cx.local.now;
         self.review_parked(cx);
-        self.demand.review(cx.local.me, now);
+        self.demand.review(cx.local.me, now, &cx.local.settings);
         match self.phase {
             Phase::Abdicating(end) if now >= end && self.applied == self.proposed => {
                 self.phase = Phase::Serving;
@@ -196,7 +192,8 @@ impl Leader {
 
     /// Returns the locks for another leader, without those that a command in flight ends.
     fn holdings(&mut self, span: &Span, cx: &Context<'_, impl Parent>) -> Vec<Holding> {
-        let limit = cx.local.settings.lock_bytes.saturating_mul(HANDED_SHARES);
+        let settings = &cx.local.settings;
+        let limit = settings.lock_bytes.saturating_mul(settings.batches.handed_shares);
         let mut holdings = self.locks.hand_over(span, limit);
         holdings.retain(|holding| {
             let promise = self.locks.owners[&holding.owner.id].promise.as_ref();

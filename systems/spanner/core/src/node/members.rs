@@ -12,7 +12,7 @@ use super::{Node, Stage};
 use crate::interface::{MemberOperation, Record, Reply, Timer};
 use crate::message::Message;
 use crate::range::Range;
-use crate::registry::{FIRST_RANGE, Member, NUMBERS_AT_ONCE, RegistryCommand};
+use crate::registry::{FIRST_RANGE, Member, RegistryCommand};
 use crate::settings::Ticks;
 
 /// The calls to the cluster's log that have no reply.
@@ -49,7 +49,7 @@ impl Node {
                         out.indicate(Output::Reply { id, reply: Reply::Member(reply) });
                     }
                     (Some(Asker::Numbers), ReplicatedReply::Machine(first)) => {
-                        self.numbers = first..first + NUMBERS_AT_ONCE;
+                        self.numbers = first..first + self.local.settings.batches.numbers as u64;
                     }
                     _ => {}
                 },

@@ -26,12 +26,6 @@ use crate::message::{Advice, Status};
 use crate::names::RangeId;
 use crate::range::Range;
 
-/// The ranges of one leader that move for the balance at a time.
-const MAX_MOVES: usize = 2;
-
-/// The entries that a successor may lack. The range serves nothing until it has them.
-const MAX_SUCCESSOR_LAG: u64 = 64;
-
 /// The next step of a range.
 enum Step {
     Add(NodeId),
@@ -91,7 +85,7 @@ impl Node {
             let counts = |node: &NodeId| {
                 self.groups.is_live(*node)
                     && !self.is_retired(*node)
-                    && group.has_caught_up(*node, MAX_SUCCESSOR_LAG)
+                    && self.is_current(group, *node)
             };
             match self.leaders.contains_key(id) {
                 true => group.steady_voters().into_iter().filter(counts).count() < wanted,
@@ -128,8 +122,7 @@ impl Node {
     ) -> Option<Step> {
         let (me, localities) = (self.local.me, &self.local.localities);
         let successors = voters.iter().copied().filter(|node| {
-            let is_current =
-                self.groups.get(id).is_some_and(|it| it.has_caught_up(*node, MAX_SUCCESSOR_LAG));
+            let is_current = self.groups.get(id).is_some_and(|it| self.is_current(it, *node));
             *node != me && is_current && self.is_usable(*node)
         });
         let rank = |node: &NodeId| {
@@ -188,7 +181,7 @@ impl Node {
             return candidates.min_by_key(|node| (crowding(*node), self.status(*node).replicas));
         }
         let is_calm = voters.iter().all(|node| self.is_usable(*node));
-        if !is_calm || self.upkeep.moving.len() >= MAX_MOVES {
+        if !is_calm || self.upkeep.moving.len() >= self.local.settings.batches.moves {
             return None;
         }
         self.spreading_candidate(voters).or_else(|| self.balancing_candidate(voters, slack))
@@ -283,6 +276,11 @@ impl Node {
         self.groups.is_live(node)
             && self.statuses.get(&node).is_some_and(|status| !status.is_stopping)
             && !self.is_retired(node)
+    }
+
+    /// Returns whether a member lacks so few entries of a range that it may lead next.
+    pub(super) fn is_current(&self, group: &Group<Range>, node: NodeId) -> bool {
+        group.has_caught_up(node, self.local.settings.batches.successor_lag as u64)
     }
 
     /// Returns whether the replicas of a member must be replaced.

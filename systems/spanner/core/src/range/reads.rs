@@ -16,9 +16,6 @@ use super::{Range, Target};
 use crate::settings::Settings;
 use crate::spans::{Keys, between};
 
-/// The bytes that a long scan reads from a file at a time.
-const READ_AHEAD: u64 = 128 << 10;
-
 /// The limit of rows from which a scan is long. So many short rows fill about one block.
 const LONG_SCAN: u32 = 64;
 
@@ -44,6 +41,8 @@ pub(super) struct Scanning<'a, 'b> {
 pub struct Budget {
     bytes: usize,
     versions: usize,
+    /// The bytes that a long scan fetches after a block that it lacks.
+    read_ahead: u64,
 }
 
 /// The result of one read.
@@ -87,7 +86,11 @@ impl Scanner {
 
 impl Budget {
     pub fn new(settings: &Settings) -> Budget {
-        Budget { bytes: settings.groups.part_bytes.max(1), versions: settings.scan_versions.max(1) }
+        Budget {
+            bytes: settings.groups.part_bytes.max(1),
+            versions: settings.scan_versions.max(1),
+            read_ahead: (settings.batches.blocks_ahead * settings.block_bytes) as u64,
+        }
     }
 
     #[inline]
@@ -133,7 +136,7 @@ impl Range {
                     false => span.start == scan.span.start,
                 };
                 let is_long = scan.limit >= LONG_SCAN || scan.filter.is_some();
-                reader.read_ahead = if is_long { READ_AHEAD } else { 0 };
+                reader.read_ahead = if is_long { budget.read_ahead } else { 0 };
                 let scanning = Scanning { scan, span, at, budget, reader };
                 match feed::since(read) {
                     _ if !is_first => return Ok(None),

@@ -15,9 +15,6 @@ use crate::node::Node;
 use crate::range::Range;
 use crate::work::{FileRead, TreeName};
 
-/// The steps of sweeps in one tick. With the usual settings they pass a million versions a second.
-const SWEEP_STEPS: usize = 6;
-
 /// A node tolerates no garbage once less than this share of its limit is left.
 const NEARLY_FULL_DIVISOR: u64 = 16;
 
@@ -38,7 +35,7 @@ impl Node {
         };
         self.store.sweeping.extend(visited.iter().filter(is_due));
         let limit = self.local.settings.scan_versions;
-        for _ in 0..SWEEP_STEPS {
+        for _ in 0..self.local.settings.batches.sweep_steps {
             let Some(&id) = self.store.sweeping.first() else { return };
             let swept = self.groups.edit(id, |range| {
                 range.sweep(limit);
@@ -48,7 +45,7 @@ impl Node {
             if has_ended {
                 self.store.sweeping.remove(&id);
             }
-            if has_ended && is_worth_merging {
+            if has_ended && is_worth_merging && self.local.settings.merges_garbage {
                 self.store.merging.insert(id);
             }
         }
@@ -67,6 +64,7 @@ impl Node {
 
     pub(super) fn end_scrub_step(&mut self, step: Verified) {
         if let Some((tree, Verified { bytes, garbage, .. })) = self.engine.end_scrub_step(step)
+            && self.local.settings.merges_garbage
             && (GARBAGE_DIVISOR * garbage > bytes || (garbage > 0 && self.is_nearly_full()))
         {
             self.store.merging.insert(tree.range);

@@ -24,9 +24,6 @@ use crate::settings::Ticks;
 /// The attempts after which the only replica treats a file as intact again.
 const LONE_ATTEMPTS: u64 = 10;
 
-/// The entries that the successor of a damaged leader may lack.
-const MAX_SUCCESSOR_LAG: u64 = 64;
-
 /// The retry periods for which reads wait for another leader, before they fail. All replicas may
 /// have lost the same rows.
 const PATIENT_RETRIES: Ticks = 12;
@@ -143,7 +140,7 @@ impl Node {
         }
         others.retain(|node| {
             let is_willing = self.statuses.get(node).is_some_and(|status| !status.is_stopping);
-            is_willing && group.has_caught_up(*node, MAX_SUCCESSOR_LAG)
+            is_willing && self.is_current(group, *node)
         });
         // A frozen range has neither locks nor a lease to hand over.
         let is_frozen = group.machine().head.is_frozen;
