@@ -24,6 +24,9 @@ pub const JOURNAL_DATABASE: u8 = 2;
 /// The number of states at which the check gives up.
 const MAX_STATES: usize = 4_096;
 
+/// The beginning of the error of a script that follows a stopped one in a transaction.
+const NOT_RUN: &str = "BUSY This script has not run";
+
 type States = BTreeSet<State>;
 
 /// The commands of one batch.
@@ -82,6 +85,15 @@ struct Operation {
 impl Request {
     pub fn may_write(&self) -> bool {
         self.lines.iter().any(|line| is_write(line))
+    }
+
+    fn first_error_of_script<'a>(&self, replies: &'a [Reply]) -> Option<&'a str> {
+        let mut of_scripts =
+            self.lines.iter().zip(replies).filter(|(line, _)| is_script(name(line)));
+        of_scripts.find_map(|(_, reply)| match reply {
+            Reply::Error(text) => Some(&text[..]),
+            _ => None,
+        })
     }
 
     /// Returns the number of the commands that precede its own in its batch.
@@ -205,7 +217,12 @@ impl History {
         for (position, entry) in (first..).zip(entries) {
             self.note_entry(position, entry.ok_or("The journal has an entry of no client.")?)?;
         }
-        Ok(Completion { position, replies: replies.split_off(prefix) })
+        let replies = replies.split_off(prefix);
+        let first_error = self.operations[&id].request.first_error_of_script(&replies);
+        if first_error.is_some_and(|text| text.starts_with(NOT_RUN)) {
+            return Err(format!("#{id} skips a script, although no earlier one was stopped."));
+        }
+        Ok(Completion { position, replies })
     }
 
     fn note_entry(&mut self, position: usize, id: u64) -> Result<(), String> {
