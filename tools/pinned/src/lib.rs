@@ -13,6 +13,9 @@ pub use known_seeds::KnownSeeds;
 /// larger, and they have nine tenths of all pinned states.
 const QUICK_STATES: u64 = 50_000;
 
+/// The wake-ups between two checks of the invariants in a run that is about progress.
+const SPARSE_CHECKS: u32 = 1_000;
+
 /// Defines the tests that compare some entries with their pinned results. `SYNOD_ONLY=paxos,raft`
 /// tests only these entries.
 #[macro_export]
@@ -99,6 +102,19 @@ fn replay_known_seeds(entry: &Entry, package: &str) -> Vec<(&'static str, u64)> 
         }
     }
     budgets
+}
+
+/// Checks that three nodes make progress under a fault that never ends, in the runs of these seeds.
+/// `fault` is a value of the parameter `lasting-fault`.
+pub fn outlast(entry: &Entry, fault: &str, seeds: &[u64]) {
+    let runs = entry.runs().expect("An entry with faults has runs.");
+    let parameters = vec![("lasting-fault".into(), fault.into())];
+    let settings = Settings { nodes: Some(3), parameters, ..Settings::default() };
+    for &seed in seeds {
+        let plan = runs.plan(&settings, seed).expect("The fault has that name.");
+        let outcome = runs.replay(&settings, &plan, SPARSE_CHECKS, 0).expect("The plan is valid.");
+        assert_eq!(outcome.violation, None, "{} with {fault}, seed {seed}", entry.card.name);
+    }
 }
 
 /// Checks that each entry has measured costs, and that they agree with their formulas at all sizes.

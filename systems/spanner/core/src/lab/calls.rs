@@ -54,6 +54,16 @@ impl Server {
                 return;
             }
             Action::SetClock(millis) => return self.clock_error = millis,
+            Action::Heal(precedes_fault) => {
+                self.has_healed = true;
+                if precedes_fault {
+                    // A range cannot spare both a replica and a link.
+                    self.drive.end_rot();
+                    // A queue for locks would take minutes to pass a slow disk.
+                    self.sessions.values_mut().for_each(|session| session.script.pause = 0);
+                }
+                return;
+            }
             Action::Rest => {
                 self.is_resting = true;
                 return self.set_slow_disk(false, out);

@@ -43,6 +43,12 @@ pub struct OperatedClients;
 struct RunClients<'a> {
     draw: DrawRequest<'a, Request>,
     seed: u64,
+    /// The time at which faults heal. A later call of `healed` begins a lasting fault.
+    heal: u64,
+    /// The servers that have not been told of that.
+    unhealed: NodeSet,
+    /// Whether `healed` was called.
+    has_healed: bool,
     operations: VecDeque<Operation>,
     /// The requests that events have caused, by time and number, each with that of a client.
     reactions: BTreeMap<(u64, Id), (u16, Action)>,
@@ -71,7 +77,10 @@ impl Workload<Request, Response> for OperatedClients {
         Box::new(RunClients {
             draw,
             seed: plan.seed,
+            heal: plan.heal,
             operations: with_copies(plan).into(),
+            unhealed: plan.core,
+            has_healed: false,
             reactions: BTreeMap::new(),
             unused: REACTING,
             askers: Vec::new(),
@@ -94,8 +103,9 @@ impl Clients<Request, Response> for RunClients<'_> {
         let rest = self.next_to_rest().map(|_| 0);
         let operation = self.operations.front().map(|operation| operation.at);
         let read = self.reactions.first_key_value().map(|((at, _), _)| *at);
+        let heal = (!self.unhealed.is_empty()).then_some(self.heal + 1);
         let time = (!self.askers.is_empty()).then_some(0);
-        [operation, read, time, self.operator.next().or(rest)].into_iter().flatten().min()
+        [operation, read, time, heal, self.operator.next().or(rest)].into_iter().flatten().min()
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
@@ -137,16 +147,30 @@ impl Clients<Request, Response> for RunClients<'_> {
         }
     }
 
-    fn healed(&mut self, _: u64, core: NodeSet) {
+    fn healed(&mut self, now: u64, core: NodeSet) {
         self.operations.clear();
         self.unused = Range::default();
         self.reactions.clear();
         self.restless = core;
+        // With a cut link, a second call tries the members without its other end.
+        self.operator.drop_audits();
+        self.has_healed = true;
+        // Two members cannot spare their link, nor can the ranges while a member is replaced.
+        let is_replacing = self.operator.task().is_some() && !self.operator.has_all_in(core);
+        if is_replacing || !self.operator.has_majority_in(core) {
+            return self.operator.give_up();
+        }
+        // Each call of a server with a slow disk may wait for a sync.
+        let audit = if now > self.heal { Script::short_audit() } else { Script::audit() };
         let members = self.operator.members.clone();
         for member in members.clone() {
-            self.operator.then(member..member + 1, Action::Run(Script::audit()));
+            if core.contains(self.operator.address_of(member)) {
+                self.operator.then(member..member + 1, Action::Run(audit.clone()));
+            }
         }
-        self.operator.then(members.clone(), Action::Inspect(members));
+        if now == self.heal {
+            self.operator.then(members.clone(), Action::Inspect(members));
+        }
     }
 
     fn check_history(&self) -> HistoryVerdict {
@@ -217,6 +241,18 @@ impl RunClients<'_> {
     }
 
     fn next_request(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {
+        if now > self.heal
+            && let Some(node) = self.unhealed.iter().next()
+        {
+            self.unhealed.remove(node);
+            if self.unhealed.is_empty() && !self.has_healed {
+                // A lasting fault follows. It must find the cluster idle and redundant.
+                self.unused = Range::default();
+                let members = self.operator.members.clone();
+                self.operator.then(members.clone(), Action::Inspect(members));
+            }
+            return Some((node, Request { id: 0, action: Action::Heal(!self.has_healed) }));
+        }
         self.askers.retain(|(node, _)| up.contains(*node));
         if let Some((node, asked)) = self.askers.pop() {
             let action = Action::Time(asked, Moment(BEGINNING.0 + now));

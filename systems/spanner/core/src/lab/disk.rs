@@ -112,6 +112,10 @@ impl Drive {
         }
     }
 
+    pub(super) fn end_rot(&mut self) {
+        self.rot.clear();
+    }
+
     /// Returns whether a replica can read all its versions, despite the rot.
     pub(super) fn is_sound(&self, range: &Range) -> bool {
         if self.rot.is_empty() {
@@ -244,12 +248,13 @@ fn has_last_copy(node: &Node, file: FileId) -> bool {
 
 /// Returns whether a job may work on the files of a replica. No replica has a removed file, so any
 /// that has files stands in.
-fn concerns(job: &Job, range: &Range) -> bool {
+fn concerns(job: &Job, id: RangeId, range: &Range) -> bool {
     match job {
         Job::Flush(flush) => {
             range.trees().any(|(_, tree)| tree.sealed().is_some_and(|it| it.1 == flush.id()))
         }
         Job::Fetch(fetch) => range.file_ids().any(|file| file == fetch.first().0),
+        Job::Read(FileRead::Staged(read)) => read.range == id,
         Job::Read(read) => {
             range.file_ids().any(|file| read.files().iter().any(|it| it.id() == file))
         }
@@ -278,14 +283,18 @@ impl Server {
 
     /// Sets the time at which a job ends. Tells the clients which keys a slow one concerns.
     fn run_job(&self, number: u64, out: &mut Out<Self>) {
-        let odds = self.deployment.slow_jobs;
-        if self.is_resting || odds == 0 || out.choose(odds) != odds - 1 {
+        let job = &self.drive.jobs[&number].job;
+        let mut odds = self.deployment.slow_jobs;
+        if matches!(job, Job::Read(FileRead::Staged(_))) {
+            // Few runs have any of these.
+            odds = odds.min(2);
+        }
+        if self.has_healed || odds == 0 || out.choose(odds) != odds - 1 {
             return out.set(Timer::Job(number), Duration::ZERO..LONGEST_JOB);
         }
         out.set(Timer::Job(number), SLOW_JOB);
-        let job = &self.drive.jobs[&number].job;
         let mut replicas = self.node.iter().flat_map(Node::replicas);
-        if let Some((_, _, range)) = replicas.find(|(_, _, range)| concerns(job, range)) {
+        if let Some((_, _, range)) = replicas.find(|(id, _, range)| concerns(job, *id, range)) {
             out.indicate(Response::Stalls(keys_of(range.span())));
         }
     }

@@ -57,6 +57,9 @@ pub enum Action {
     Rest,
     /// Puts the time of day this many milliseconds ahead, until a crash. It has no response.
     SetClock(i32),
+    /// Ends the slow jobs. With `true` a lasting fault follows, and the damage of [`Action::Rot`]
+    /// and the pauses of clients end too. It has no response.
+    Heal(bool),
 }
 
 /// The response to a request.
@@ -151,6 +154,8 @@ impl Display for Request {
             Action::Disturb(disturbance) => disturbance.fmt(f),
             Action::Time(_, time) => write!(f, "the true time is {time}"),
             Action::SetClock(millis) => write!(f, "clock {millis:+}ms"),
+            Action::Heal(false) => f.write_str("heal the disk"),
+            Action::Heal(true) => f.write_str("heal the disk, and hurry"),
             Action::Rest => f.write_str("rest"),
         }
     }

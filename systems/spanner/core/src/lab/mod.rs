@@ -123,6 +123,7 @@ impl Family<Server> for Databases {
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
+            47..51 => Action::Run(Script::draw_load(random)),
             27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),
             _ => Action::Run(Script::draw(random)),
         };

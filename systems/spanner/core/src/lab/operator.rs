@@ -14,8 +14,9 @@ const FIRST_ID: Id = 1_000_000;
 /// The time after which a request without a response is repeated.
 const TIMEOUT: u64 = SECONDS;
 
-/// The same for a transaction. Its copies would wait for each other's locks, and delay the end.
-const TRANSACTION_TIMEOUT: u64 = 10 * SECONDS;
+/// The same for a transaction. It follows the last crash, so it ends by itself, and a copy would
+/// only wait for its locks.
+const TRANSACTION_TIMEOUT: u64 = 600 * SECONDS;
 
 /// The time after which a request that has failed is repeated.
 const PAUSE: u64 = 100 * MILLIS;
@@ -74,6 +75,32 @@ impl Operator {
     /// Adds a request that some member must answer after the others.
     pub(super) fn then(&mut self, members: Members, action: Action) {
         self.tasks.push_back((members, action));
+    }
+
+    /// Gives up all requests that are left.
+    pub(super) fn give_up(&mut self) {
+        self.tasks.clear();
+        self.attempts.start = self.attempts.end;
+    }
+
+    /// Gives up the transactions that are left.
+    pub(super) fn drop_audits(&mut self) {
+        if matches!(self.task(), Some(Action::Run(_))) {
+            self.attempts.start = self.attempts.end;
+            self.due = 0;
+        }
+        self.tasks.retain(|(_, action)| !matches!(action, Action::Run(_)));
+    }
+
+    /// Returns whether all members run on these servers.
+    pub(super) fn has_all_in(&self, servers: NodeSet) -> bool {
+        self.members.clone().all(|member| servers.contains(self.address_of(member)))
+    }
+
+    /// Returns whether more than half of the members run on these servers.
+    pub(super) fn has_majority_in(&self, servers: NodeSet) -> bool {
+        let inside = self.members.clone().filter(|it| servers.contains(self.address_of(*it)));
+        2 * inside.count() > self.members.len()
     }
 
     pub(super) fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, Request)> {

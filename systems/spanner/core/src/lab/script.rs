@@ -213,13 +213,21 @@ impl Script {
         }
     }
 
-    /// Draws a transaction that removes a key. A few set all keys that can be removed instead.
+    /// Draws a transaction that removes a key. A few set many keys instead.
     pub fn draw_removal(random: &mut Random) -> Script {
-        let changes = if random.chance(1, 8) {
-            (REGISTERS..KEYS).map(Change::Put).collect()
-        } else {
-            vec![Change::Delete(REGISTERS + random.below((KEYS - REGISTERS).into()) as Key)]
-        };
+        if random.chance(1, 5) {
+            return Script::draw_load(random);
+        }
+        let key = REGISTERS + random.below((KEYS - REGISTERS).into()) as Key;
+        Script::new(Mode::Locked(Lock::Shared), Vec::new(), vec![Change::Delete(key)])
+    }
+
+    /// Draws a transaction that fills a span, and may clear it first. Its writes are often staged,
+    /// and the last ones before a flush.
+    pub fn draw_load(random: &mut Random) -> Script {
+        let keys = if random.chance(1, 2) { REGISTERS..KEYS } else { draw_keys(REGISTERS, random) };
+        let clear = random.chance(1, 2).then(|| Change::Clear(keys.clone()));
+        let changes = clear.into_iter().chain(keys.map(Change::Put)).collect();
         Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes)
     }
 

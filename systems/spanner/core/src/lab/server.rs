@@ -45,6 +45,8 @@ pub struct Server {
     pub(super) is_resting: bool,
     /// The milliseconds by which its time of day is ahead of the simulator's.
     pub(super) clock_error: i32,
+    /// Whether its jobs are no longer slow.
+    pub(super) has_healed: bool,
     pub(super) pace: Pace,
     pub(super) audit: Audit,
     /// The counts of its node before the last flush.
@@ -70,6 +72,7 @@ impl Server {
             disturbed: None,
             is_resting: false,
             clock_error: 0,
+            has_healed: false,
             pace: Pace::default(),
             audit: Audit::default(),
             flushed: Counts::default(),

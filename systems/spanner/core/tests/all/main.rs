@@ -20,3 +20,10 @@ mod takeover;
 mod waits;
 
 pinned::tests!(&spanner::lab::entries()[..1]);
+
+#[test]
+fn a_connected_majority_serves_while_a_fault_lasts() {
+    for fault in ["cut-link", "deaf-link", "slow-disk", "slow-processor"] {
+        pinned::outlast(&spanner::lab::entries()[0], fault, &[1]);
+    }
+}
