@@ -32,6 +32,8 @@ pub struct SqlClients {
 struct RunClients {
     sessions: Sessions,
     seed: u64,
+    /// The time at which faults heal. A later call of `healed` begins a lasting fault.
+    heal: u64,
     nodes: usize,
     operations: VecDeque<Operation>,
 }
@@ -52,7 +54,7 @@ impl Workload<Request, Output<Reply>> for SqlClients {
         if random.chance(self.levels, 100) {
             let count = plan.nodes.max(pick(&mut random, &[3, 4, 6]));
             let world = Shared::new(random);
-            let levels = Levels::draw(&world, plan, count);
+            let levels = Levels::draw(&world, count);
             let count = levels.count_clients(plan.nodes);
             return RunClients::start(Sessions::start(world, levels, plan.nodes, count), plan);
         }
@@ -109,8 +111,11 @@ impl Clients<Request, Output<Reply>> for RunClients {
         }
     }
 
-    fn healed(&mut self, _: u64, _: NodeSet) {
-        self.sessions.world.lock().has_healed = true;
+    fn healed(&mut self, now: u64, _: NodeSet) {
+        let mut world = self.sessions.world.lock();
+        world.has_healed = true;
+        world.healed_at = Some(now);
+        world.is_impaired = now > self.heal;
     }
 
     fn check_history(&self) -> HistoryVerdict {
@@ -125,7 +130,13 @@ impl Clients<Request, Output<Reply>> for RunClients {
 impl RunClients {
     fn start(sessions: Sessions, plan: &Plan) -> Box<RunClients> {
         let operations = plan.operations.iter().copied().collect();
-        Box::new(RunClients { sessions, seed: plan.seed, nodes: plan.nodes, operations })
+        Box::new(RunClients {
+            sessions,
+            seed: plan.seed,
+            heal: plan.heal,
+            nodes: plan.nodes,
+            operations,
+        })
     }
 
     fn change_range(&mut self, operation: Operation) {

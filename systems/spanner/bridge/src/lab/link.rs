@@ -53,6 +53,10 @@ pub struct World {
     /// The number of calls in a thousand that meet each fault of the queue.
     pub fault_rate: u64,
     pub has_healed: bool,
+    /// The time at which faults have healed in a run with nodes.
+    pub healed_at: Option<u64>,
+    /// Whether a fault has begun at that time, and never ends.
+    pub is_impaired: bool,
     /// Whether a transaction has had `MAX_ABORTS`.
     pub is_starved: bool,
     /// Whether statements may run out of memory.
@@ -119,6 +123,8 @@ impl Shared {
             model_inbox: None,
             client: 0,
             has_healed: false,
+            healed_at: None,
+            is_impaired: false,
             is_starved: false,
             has_small_limits: false,
             is_traced: true,

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use model::{NodeId, Random};
 use simulator::timed::{MICROS, MILLIS};
 use spanner_keys::{
-    Lock, Part, Read, Refusal, Request, Response, Span, Timestamp, Transaction, TransactionNumber,
-    View, Write,
+    Lock, Page, Part, Read, Refusal, Request, Response, Span, Timestamp, Transaction,
+    TransactionNumber, View, Write,
 };
 
 use super::link::BEGINNING;
@@ -217,8 +217,13 @@ impl ModelMap {
         let Some((transaction, lock)) = view.locker() else {
             return Ok(Response::Read { at: Some(at), pages });
         };
-        self.lock(now, call, transaction, &spans, lock)?;
-        Ok(Response::Read { at: None, pages })
+        match self.lock(now, call, transaction, &spans, lock) {
+            // The older transaction may wait for the session that has made this call.
+            Err(Stop::Blocked(None)) if !matches!(view, View::Locked(..)) => {
+                Ok(Response::Read { at: None, pages: reads.iter().map(Page::skipped).collect() })
+            }
+            result => result.map(|()| Response::Read { at: None, pages }),
+        }
     }
 
     fn commit(

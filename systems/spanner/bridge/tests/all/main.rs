@@ -86,3 +86,17 @@ fn a_seed_decides_a_run() {
 fn measured_costs_agree_with_their_formulas() {
     pinned::compare_costs(&[lab::entry()]);
 }
+
+#[test]
+fn a_connected_majority_serves_while_a_fault_lasts() {
+    pinned::outlast(&lab::entry(), "cut-link", &[1]);
+}
+
+/// A short history of this run tries a lock whose holder waits for the same session.
+#[test]
+fn the_model_of_the_map_skips_a_tried_read() {
+    let runs = lab::entry().runs.unwrap();
+    let settings = exhibit::Settings { nodes: Some(3), ..Default::default() };
+    let plan = runs.plan(&settings, 4).unwrap();
+    assert_eq!(runs.replay(&settings, &plan, 1000, 0).unwrap().violation, None);
+}

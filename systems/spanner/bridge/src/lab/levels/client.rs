@@ -47,7 +47,6 @@ pub struct Client {
     process_id: i64,
     session: Session,
     has_timeouts: bool,
-    calm_from: u64,
     /// The time at which it has begun its transaction, or taken a lock of its session.
     began: u64,
     /// The statements since then, with their responses.
@@ -78,7 +77,6 @@ impl Client {
         link: &Link,
         database: &Database,
         ledger: &Rc<RefCell<Ledger>>,
-        calm_from: u64,
     ) -> Client {
         let name = ["read committed", "repeatable read", "serializable"][level as usize];
         let timeout = || pick(&mut link.world.lock().random, &["0", "0", "0", "0", "40", "300"]);
@@ -105,7 +103,6 @@ impl Client {
             process_id,
             session: database.connect(&parameters).expect("The parameters are valid."),
             has_timeouts: timeouts != ["0", "0"],
-            calm_from,
             began: 0,
             story: Vec::new(),
         }
@@ -120,7 +117,8 @@ impl Client {
 
     /// Returns whether no fault can have reached the story.
     pub fn is_calm(&self) -> bool {
-        self.began >= self.calm_from
+        let world = self.link.world.lock();
+        !world.is_impaired && world.healed_at.is_some_and(|at| self.began >= at + super::RECOVERY)
     }
 
     pub fn is_in_block(&self) -> bool {

@@ -33,8 +33,8 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
 
+use simulator::HistoryVerdict;
 use simulator::timed::{MILLIS, SECONDS};
-use simulator::{HistoryVerdict, Plan};
 use spanner_sql::Database;
 
 use super::executor::Task;
@@ -68,13 +68,11 @@ pub struct Levels {
     length: u64,
     /// The longest pause between two transactions, in nanoseconds.
     pause: u64,
-    /// The time from which no fault excuses an error.
-    calm_from: u64,
     ledger: Rc<RefCell<Ledger>>,
 }
 
 impl Levels {
-    pub fn draw(world: &Shared, plan: &Plan, workers: usize) -> Levels {
+    pub fn draw(world: &Shared, workers: usize) -> Levels {
         use Level::{Committed, Repeatable, Serializable};
         world.lock().history.ignores_ages = true;
         let random = &mut world.lock().random;
@@ -88,7 +86,6 @@ impl Levels {
             workers,
             length: pick(random, &[1, 2, 4]),
             pause: pick(random, &[30, 100, 300]) * MILLIS,
-            calm_from: plan.heal + RECOVERY,
             ledger: Rc::default(),
         }
     }
@@ -100,10 +97,9 @@ impl Levels {
     }
 
     async fn listen(&self, number: usize, link: &Link, database: &Database) {
-        while link.world.lock().clock.now < self.calm_from + CALM {
+        while !is_over(link) {
             let level = Level::Committed;
-            let mut client =
-                Client::connect(number, level, link, database, &self.ledger, self.calm_from);
+            let mut client = Client::connect(number, level, link, database, &self.ledger);
             _ = client.listen().await;
             drop(client);
             link.wait(link.draw(self.pause) + RETRY_PAUSE).await;
@@ -130,10 +126,9 @@ impl Levels {
 
     /// Runs random transactions until the run has been calm for a while, and then reads all tables.
     async fn run(&self, number: usize, link: &Link, database: &Database) {
-        let now = || link.world.lock().clock.now;
         let connect = || {
             let level = pick(&mut link.world.lock().random, &self.levels);
-            Client::connect(number, level, link, database, &self.ledger, self.calm_from)
+            Client::connect(number, level, link, database, &self.ledger)
         };
         while !self.ledger.borrow().has_tables {
             if connect().create_tables().await.is_ok() {
@@ -142,7 +137,7 @@ impl Levels {
             link.wait(RETRY_PAUSE).await;
         }
         let mut client = connect();
-        while now() < self.calm_from + CALM {
+        while !is_over(link) {
             let count = 1 + link.draw(self.length);
             let draw = |_| pick(&mut link.world.lock().random, &self.steps);
             let steps = Vec::from_iter((0..count).map(draw));
@@ -202,4 +197,10 @@ impl Application for Levels {
             None => HistoryVerdict::Holds,
         }
     }
+}
+
+/// Returns whether the clients have worked for long enough after the faults.
+fn is_over(link: &Link) -> bool {
+    let world = link.world.lock();
+    world.healed_at.is_some_and(|healed| world.clock.now >= healed + RECOVERY + CALM)
 }
