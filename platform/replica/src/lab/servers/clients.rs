@@ -78,7 +78,10 @@ struct Users<A: Application> {
     pending: BTreeMap<u64, NodeId>,
     /// The servers that have just begun to run a member. A client reads from them at once.
     started: NodeSet,
-    is_healed: bool,
+    /// The servers that must make progress, once faults have healed.
+    core: Option<NodeSet>,
+    /// The time at which the operator begins to finish, unless a call of `healed` comes first.
+    finish_at: Option<u64>,
     probes: Option<Probes>,
     /// The probes since the operator has finished, and the servers that have replied to one.
     last_probes: BTreeSet<u64>,
@@ -107,7 +110,8 @@ impl<A: Application> Users<A> {
             last_id: 0,
             pending: BTreeMap::new(),
             started: NodeSet::EMPTY,
-            is_healed: false,
+            core: None,
+            finish_at: Some(plan.heal + 1),
             probes: None,
             last_probes: BTreeSet::new(),
             responsive: NodeSet::EMPTY,
@@ -119,6 +123,9 @@ impl<A: Application> Users<A> {
     fn next_request(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, RequestOf<A>)> {
         if self.add_at.take_if(|at| *at <= now).is_some() {
             self.operator.schedule(Task::AddAtOnce, Random::child(self.seed, "first task"));
+        }
+        if self.finish_at.is_some_and(|at| at <= now) {
+            self.finish();
         }
         while let Some(address) = self.started.iter().next() {
             self.started.remove(address);
@@ -150,6 +157,17 @@ impl<A: Application> Users<A> {
         self.last_id += 1;
         self.pending.insert(self.last_id, address);
         Some((address, Request::Execute { id: self.last_id, cluster, operation }))
+    }
+
+    /// Lets the operator end the current task, and stop the servers without a member. A lasting
+    /// fault begins only some time after the healing, and that time is for this.
+    fn finish(&mut self) {
+        self.finish_at = None;
+        self.operations.clear();
+        if !self.only_replaces {
+            self.operator.drop_tasks();
+        }
+        self.operator.schedule(Task::Finish, Random::child(self.seed, "last task"));
     }
 
     fn perform(&mut self, planned: simulator::Operation) -> Option<(NodeId, RequestOf<A>)> {
@@ -186,7 +204,10 @@ impl<A: Application> Clients<RequestOf<A>, Indication<ReplyOf<A>>> for Users<A> 
         let operation = self.operations.front().map(|operation| operation.at);
         let read = (!self.started.is_empty()).then_some(0);
         let probe = self.probes.as_ref().map(Probes::next);
-        [operation, read, probe, self.add_at, self.operator.next()].into_iter().flatten().min()
+        [operation, read, probe, self.add_at, self.finish_at, self.operator.next()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     fn act(&mut self, now: u64, up: NodeSet) -> Option<(NodeId, RequestOf<A>)> {
@@ -206,7 +227,9 @@ impl<A: Application> Clients<RequestOf<A>, Indication<ReplyOf<A>>> for Users<A> 
             InterfaceEvent::Indication(address, indication) => {
                 self.operator.observe(now, indication);
                 match indication {
-                    Indication::Running(_) if !self.is_healed => _ = self.started.insert(*address),
+                    Indication::Running(_) if self.core.is_none() => {
+                        _ = self.started.insert(*address)
+                    }
                     Indication::Reply { id, .. } if self.last_probes.contains(id) => {
                         self.responsive.insert(*address);
                     }
@@ -225,12 +248,12 @@ impl<A: Application> Clients<RequestOf<A>, Indication<ReplyOf<A>>> for Users<A> 
     }
 
     fn healed(&mut self, now: u64, core: NodeSet) {
-        self.is_healed = true;
-        self.operations.clear();
-        if !self.only_replaces {
-            self.operator.drop_tasks();
+        if self.finish_at.is_some() {
+            self.finish();
         }
-        self.operator.schedule(Task::Finish, Random::child(self.seed, "last task"));
+        self.core = Some(core);
+        self.responsive = NodeSet::EMPTY;
+        self.pending.retain(|_, address| core.contains(*address));
         self.probes = (!self.is_quiet).then(|| Probes::new(now, core, self.settle));
     }
 
@@ -239,11 +262,17 @@ impl<A: Application> Clients<RequestOf<A>, Indication<ReplyOf<A>>> for Users<A> 
     }
 
     fn settled(&self) -> Result<(), String> {
+        let core = self.core.unwrap_or_default();
+        let voters = self.operator.voters;
+        // Two voters cannot spare their link.
+        if !voters.is_empty() && 2 * voters.intersection(core).len() <= voters.len() {
+            return Ok(());
+        }
         if let Some(step) = self.operator.current_step() {
             return Err(format!("The operator still waits until {step}."));
         }
         let is_silent = |it: &NodeId| !self.is_quiet && !self.responsive.contains(*it);
-        if let Some(address) = self.operator.members.iter().find(is_silent) {
+        if let Some(address) = self.operator.members.intersection(core).iter().find(is_silent) {
             return Err(format!("{address} has not replied to a read since faults healed."));
         }
         match self.pending.first_key_value() {

@@ -40,6 +40,8 @@ pub(super) struct Operator<C, Q> {
     view: Option<View>,
     /// The addresses of the members in the last reply.
     pub members: NodeSet,
+    /// Those of them that are no learners.
+    pub voters: NodeSet,
     last_id: u64,
     /// The id of the current restart.
     restart: Option<u64>,
@@ -59,6 +61,7 @@ impl<C, Q> Operator<C, Q> {
             random: Random::new(0),
             view: None,
             members: NodeSet::EMPTY,
+            voters: NodeSet::EMPTY,
             last_id: FIRST_ID,
             restart: None,
             outbox: VecDeque::new(),
@@ -126,6 +129,8 @@ impl<C, Q> Operator<C, Q> {
         self.wake_at = if has_changed { now } else { now + RETRY_INTERVAL };
         if let Some(view) = view {
             self.members = view.directory.members().filter_map(|(_, it)| address_of(it)).collect();
+            let voters = view.directory.members().filter(|(_, it)| !it.is_learner);
+            self.voters = voters.filter_map(|(_, it)| address_of(it)).collect();
         }
     }
 

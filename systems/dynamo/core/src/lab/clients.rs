@@ -85,6 +85,9 @@ impl Workload<Order, Output<Reply>> for MixedClients {
             retraction: None,
             leases: Leases::default(),
             last_reads: None,
+            core: NodeSet::EMPTY,
+            sent_reads: 0,
+            earlier_reads: 0,
             events: Vec::new(),
         })
     }
@@ -117,6 +120,11 @@ struct Run {
     leases: Leases,
     /// The time at which all replicas should be equal, and the reads that are then left to send.
     last_reads: Option<(u64, Vec<Request>)>,
+    /// The nodes that must answer those reads.
+    core: NodeSet,
+    /// The number of those reads that were sent, and of those that were sent before this core.
+    sent_reads: u64,
+    earlier_reads: u64,
     events: Vec<(u64, Event)>,
 }
 
@@ -200,8 +208,10 @@ impl Run {
             }
         }
         let (_, reads) = self.last_reads.as_mut().filter(|(at, _)| *at <= now)?;
-        let (node, request) = (nodes.iter().next()?, reads.pop()?);
-        Some((node, Order::Call(FINAL + reads.len() as u64, Call::Execute(request.into()))))
+        let (node, request) = (nodes.intersection(self.core).iter().next()?, reads.pop()?);
+        let id = FINAL + self.earlier_reads + reads.len() as u64;
+        self.sent_reads += 1;
+        Some((node, Order::Call(id, Call::Execute(request.into()))))
     }
 
     /// Returns the reads at the end of the run.
@@ -317,7 +327,9 @@ impl Clients<Order, Output<Reply>> for Run {
         self.events.push((now, event));
     }
 
-    fn healed(&mut self, now: u64, _: NodeSet) {
+    fn healed(&mut self, now: u64, core: NodeSet) {
+        self.core = core;
+        self.earlier_reads = self.sent_reads;
         self.operations.clear();
         self.applications.port.calm_at.set(Some(now + self.plan.settle / 2));
         self.applications.activate(now);
@@ -329,8 +341,8 @@ impl Clients<Order, Output<Reply>> for Run {
 
     fn settled(&self) -> Result<(), String> {
         let is_last = |(_, event): &&(u64, Event)| match event {
-            InterfaceEvent::Indication(_, Output::Reply { id: FINAL.., reply }) => {
-                matches!(reply, Reply::Outcome(Ok(_)))
+            InterfaceEvent::Indication(_, Output::Reply { id, reply }) => {
+                *id >= FINAL + self.earlier_reads && matches!(reply, Reply::Outcome(Ok(_)))
             }
             _ => false,
         };

@@ -32,3 +32,8 @@ mod stops;
 mod stored;
 
 pinned::tests!(dynamo::lab::entries());
+
+#[test]
+fn a_connected_majority_serves_while_a_fault_lasts() {
+    pinned::outlast(&dynamo::lab::entries()[0], "deaf-link", &[2]);
+}

@@ -21,8 +21,10 @@ pub struct Operator {
     known: (Zxid, Roles),
     /// The last plan.
     pub plan: Option<Plan>,
-    /// Whether the journal ends with an intent that the core can complete.
-    pub awaits_change: bool,
+    /// The voters of the last configuration in the journal.
+    voters: NodeSet,
+    /// The nodes that an intent promotes, if the journal ends with one.
+    promoted: Option<NodeSet>,
 }
 
 /// Parses the lines of servers.
@@ -114,9 +116,31 @@ impl Operator {
     /// Learns from the next command of the journal.
     pub fn follow(&mut self, command: &Command) {
         let Command::Configure(version, text) = command else { return };
-        // The configuration waits for a new voter until that has caught up.
-        let mut promoted = text.split(' ').filter_map(|it| it.strip_prefix('+')?.parse().ok());
-        self.awaits_change = *version == 0 && promoted.all(|it| self.core.contains(NodeId(it)));
+        if *version == 0 {
+            let numbers = text.split(' ').filter_map(|it| it.strip_prefix('+')?.parse().ok());
+            self.promoted = Some(numbers.map(NodeId).collect());
+        } else {
+            self.promoted = None;
+            let voters = roles(text).into_iter().filter(|(_, votes)| *votes);
+            self.voters = voters.map(|(node, _)| node).collect();
+        }
+    }
+
+    /// Returns whether the journal ends with an intent that the core can complete. The
+    /// configuration waits for a new voter until that has caught up.
+    pub fn awaits_change(&self) -> bool {
+        self.promoted.is_some_and(|nodes| nodes.iter().all(|it| self.core.contains(it)))
+    }
+
+    /// Lets only these nodes count as up. A lasting fault takes one end of a link from the core.
+    pub fn set_core(&mut self, core: NodeSet) {
+        self.core = core;
+    }
+
+    /// Returns whether the core has no majority of the known voters.
+    pub fn lacks_majority(&self) -> bool {
+        !self.voters.is_empty()
+            && 2 * self.voters.intersection(self.core).len() <= self.voters.len()
     }
 
     /// Learns from any response.

@@ -41,3 +41,11 @@ fn every_mutant_of_the_system_model_is_caught() {
 fn measured_costs_agree_with_their_formulas() {
     pinned::compare_costs(entries());
 }
+
+#[test]
+fn a_connected_majority_serves_while_a_fault_lasts() {
+    // The first run leaves two voters, which cannot spare their link.
+    for fault in ["cut-link", "deaf-link", "slow-processor"] {
+        pinned::outlast(&entries()[0], fault, &[5, 1]);
+    }
+}

@@ -345,7 +345,11 @@ impl Clients<StoreRequest, Indication<Reply>> for RecordingClients<'_> {
     }
 
     fn healed(&mut self, now: u64, core: NodeSet) {
-        (self.healed_at, self.core) = (Some(now), core);
+        self.healed_at = Some(now);
+        self.core = core;
+        // With a cut link, a second call tries the nodes without its other end.
+        self.responsive = NodeSet::EMPTY;
+        self.unanswered = None;
         self.administrator.healed(now, core);
         match self.is_quiet {
             true => {

@@ -64,7 +64,7 @@ pub(super) struct Administrator<'a> {
 
 impl<'a> Administrator<'a> {
     pub fn new(plan: &Plan, draw: DrawRequest<'a, StoreRequest>) -> Administrator<'a> {
-        Administrator {
+        let mut administrator = Administrator {
             draw,
             is_quiet: plan.quiet,
             pause: (plan.settle / ROUNDS).max(1),
@@ -72,7 +72,10 @@ impl<'a> Administrator<'a> {
             remaining: NodeSet::EMPTY,
             core: NodeSet::EMPTY,
             round: 0,
-        }
+        };
+        // A lasting fault begins only some time after the healing, and must find all members.
+        administrator.healed(plan.heal, plan.core);
+        administrator
     }
 
     /// Returns the change with this number, if it is one.

@@ -86,6 +86,7 @@ impl Workload<Input<Call>, Indication> for ConfiguredClients {
         Box::new(Run {
             seed: plan.seed,
             settle: plan.settle,
+            heal: plan.heal,
             mutant: self.mutant,
             settings: tuning.as_ref().map(Tuning::settings),
             reports_connections: tuning.is_some_and(|it| !it.sync_limit.is_zero()),
@@ -192,6 +193,9 @@ struct Run {
     stopped: NodeSet,
     /// Those that have learned of their removal from a peer.
     warned: NodeSet,
+    /// The time at which faults heal. A later call of `healed` begins a lasting fault.
+    heal: u64,
+    is_impaired: bool,
     is_healed: bool,
     has_written_since_healing: bool,
 }
@@ -544,6 +548,9 @@ impl Clients<Input<Call>, Indication> for Run {
 
     fn healed(&mut self, now: u64, core: NodeSet) {
         self.is_healed = true;
+        self.has_written_since_healing = false;
+        self.is_impaired = now > self.heal;
+        self.operator.set_core(core);
         if self.is_quiet {
             self.operations.clear();
             self.clients.iter_mut().for_each(Client::forget_session);
@@ -553,10 +560,14 @@ impl Clients<Input<Call>, Indication> for Run {
     }
 
     fn settled(&self) -> Result<(), String> {
+        // Two voters cannot spare their link. Without a lasting fault, the core has a majority.
+        if self.is_impaired && self.operator.lacks_majority() {
+            return Ok(());
+        }
         if !self.has_written_since_healing && !self.is_quiet {
             return Err("No write has succeeded since faults healed.".into());
         }
-        if self.operator.awaits_change {
+        if self.operator.awaits_change() {
             return Err("A reconfig was decided, and does not end.".into());
         }
         Ok(())
