@@ -20,6 +20,7 @@ pub const CORES: &[Core] = &[
     whole("bigtable", &["systems/bigtable/core", "systems/bigtable/rows"]),
     whole("coda", &["systems/coda/core"]),
     whole("dynamo", &["systems/dynamo/core", "systems/dynamo/types"]),
+    Core { name: "dynamo-consistent", system: "dynamo", crates: &["systems/dynamo/consistent"] },
     whole("gfs", &["systems/gfs/core", "systems/gfs/names"]),
     whole("kerberos", &["systems/kerberos/core"]),
     whole("mapreduce", &["systems/mapreduce/core"]),
