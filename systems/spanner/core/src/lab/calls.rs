@@ -53,7 +53,21 @@ impl Server {
                 }
                 return;
             }
-            Action::Rest => return self.is_resting = true,
+            Action::SetClock(millis) => return self.clock_error = millis,
+            Action::Heal(precedes_fault) => {
+                self.has_healed = true;
+                if precedes_fault {
+                    // A range cannot spare both a replica and a link.
+                    self.drive.end_rot();
+                    // A queue for locks would take minutes to pass a slow disk.
+                    self.sessions.values_mut().for_each(|session| session.script.pause = 0);
+                }
+                return;
+            }
+            Action::Rest => {
+                self.is_resting = true;
+                return self.set_slow_disk(false, out);
+            }
             Action::Disturb(disturbance) => return self.disturb(disturbance, out),
             Action::Time(asked, time) => {
                 (Caller::Nobody, Call::Machine(self.deployment.reading(asked, time)))
@@ -141,7 +155,7 @@ impl Server {
         }
     }
 
-    fn call(&mut self, caller: Caller, call: Call, out: &mut Out<Self>) {
+    pub(super) fn call(&mut self, caller: Caller, call: Call, out: &mut Out<Self>) {
         if self.running().is_some() {
             self.last_call += 1;
             let id = self.last_call;
