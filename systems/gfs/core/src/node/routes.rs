@@ -17,7 +17,8 @@ use model::{NodeId, Out};
 use replica::workers::is_worker;
 
 use super::{Node, Ordered, Outgoing};
-use crate::message::{Bulk, Cargo, Leg, Purpose, ToMaster};
+use crate::effects::Effect;
+use crate::message::{Bulk, Cargo, Leg, Message, Purpose, ToMaster};
 use crate::settings::Ticks;
 
 /// The peers other than the leader to which a node has recently sent messages about chunks.
@@ -57,8 +58,10 @@ impl<O: Order<Command = Ordered>> Node<O> {
 
     /// Tells the master of a link that carries no bytes, unless it is cut and has a detour.
     pub(super) fn report_stalled_link(&mut self, to: NodeId, out: &mut Out<Self>) {
-        if self.routes.get(&to).is_none_or(|route| !route.has_detour) {
-            self.with_roles(out, |_, cx| cx.tell_master(ToMaster::LinkStalled(to)));
+        let has_detour = self.routes.get(&to).is_some_and(|route| route.has_detour);
+        if !has_detour && let Some(master) = self.leader {
+            let report = Message::Master(ToMaster::LinkStalled(to));
+            self.carry_out([Effect::Send(master, report)].into(), out);
         }
     }
 
