@@ -84,7 +84,7 @@ impl Exhibit for Zab<u64> {
     const GROWING: &'static [&'static str] = &["epochs", "transactions"];
     const NEEDS: &'static [&'static str] = &["disk"];
     const PINNED: Pinned = Pinned {
-        states: &[state_space!(nodes = 2, settings = "quick", states = 3_875)],
+        states: &[state_space!(nodes = 2, settings = "quick", states = 3_930)],
         runs: &[
             ("epoch-before-history", 6),
             ("early-ack-leader", 400),

@@ -136,9 +136,9 @@ impl ExhibitedMachine<Raft<Ordered>> for Compared {
     const NEEDS: &'static [&'static str] = &["rewrite"];
     const PINNED: Pinned = Pinned {
         runs: &[
-            ("early-request-vote", 40),
-            ("early-request-vote-own-vote-durable", 40),
-            ("early-vote", 220),
+            ("early-request-vote", 160),
+            ("early-request-vote-own-vote-durable", 160),
+            ("early-vote", 600),
             ("vote-not-saved", 2),
             ("early-append-reply", 16),
             ("fewer-votes", 10),
