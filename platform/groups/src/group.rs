@@ -13,6 +13,7 @@ use model::{NodeId, NodeSet, Process};
 use protocols_order::raft::{self, Base, Members, Position, Raft, Setup};
 
 use crate::interface::{Entry, Farewell, GroupId, Origin, Settings, Ticks};
+use crate::limits::Limits;
 use crate::machine::Machine;
 
 /// The slot of a group's first state. It is not 0, so that an empty log is behind every replica.
@@ -104,6 +105,7 @@ impl<M: Machine> Group<M> {
     pub(crate) fn new(
         me: NodeId,
         settings: &Settings,
+        limits: &Limits,
         machine: M,
         base: Base,
         origin: Origin,
@@ -114,7 +116,7 @@ impl<M: Machine> Group<M> {
             has_pre_vote: true,
             election_timeout: timeout..timeout * 3 / 2,
             heartbeat_interval: settings.tick,
-            max_in_flight: settings.batches_in_flight,
+            max_in_flight: limits.batches_in_flight,
             append_weight: settings.part_bytes,
             weight_of: weight::<M>,
             ..Setup::new(seat(me), 0)

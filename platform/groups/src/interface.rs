@@ -34,12 +34,6 @@ pub struct Settings {
     pub log_ticks: Ticks,
     /// The bytes of large messages that may be in flight to one peer.
     pub window_bytes: u64,
-    /// The batches of a group's entries that may be in flight to one follower.
-    pub batches_in_flight: u32,
-    /// The states that a node sends to live peers at a time, and those that it receives.
-    pub transfers: usize,
-    /// The bytes of entries after which a flush ends its frame.
-    pub frame_bytes: usize,
 }
 
 impl Default for Settings {
@@ -53,10 +47,6 @@ impl Default for Settings {
             log_ticks: 100,
             // A node queues 8 MiB for a peer, and drops the beats too if there is more.
             window_bytes: 5 << 20,
-            batches_in_flight: 4,
-            transfers: 4,
-            // A frame of the log has at most 64 MiB.
-            frame_bytes: 8 << 20,
         }
     }
 }

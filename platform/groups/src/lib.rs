@@ -22,6 +22,7 @@ extern crate alloc;
 
 mod group;
 mod interface;
+mod limits;
 mod machine;
 mod replicas;
 
@@ -29,5 +30,6 @@ pub use group::{Group, seat};
 pub use interface::{
     Beat, Entry, Event, Farewell, GroupId, Message, Origin, Record, Settings, StatePart, Ticks,
 };
+pub use limits::Limits;
 pub use machine::{Machine, Parent};
 pub use replicas::{Groups, PartRequest};

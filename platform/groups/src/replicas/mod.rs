@@ -24,6 +24,7 @@ use transfer::Transfers;
 
 use crate::group::{self, Group, seat};
 use crate::interface::{Entry, Event, Farewell, GroupId, Message, Origin, Record, Settings, Ticks};
+use crate::limits::Limits;
 use crate::machine::{Machine, Parent};
 
 /// The replicas of one node.
@@ -33,6 +34,7 @@ use crate::machine::{Machine, Parent};
 pub struct Groups<M: Machine> {
     me: NodeId,
     settings: Settings,
+    limits: Limits,
     context: M::Context,
     groups: BTreeMap<GroupId, Group<M>>,
     left: BTreeMap<GroupId, Farewell>,
@@ -65,11 +67,18 @@ pub struct Groups<M: Machine> {
 }
 
 impl<M: Machine> Groups<M> {
+    /// Returns these groups with other limits than the served ones. Call it before recovery.
+    #[must_use]
+    pub fn with_limits(self, limits: Limits) -> Self {
+        Groups { limits, ..self }
+    }
+
     /// Creates the groups of the member with this number, before recovery.
     pub fn new(me: NodeId, settings: Settings, context: M::Context) -> Self {
         Groups {
             me,
             settings,
+            limits: Limits::default(),
             context,
             groups: BTreeMap::new(),
             left: BTreeMap::new(),

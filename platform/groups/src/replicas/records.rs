@@ -91,7 +91,8 @@ impl<M: Machine> Groups<M> {
         self.intake += machine.size();
         self.repairs.remove(&id);
         let Some(group) = self.groups.get_mut(&id) else {
-            let mut group = Group::new(self.me, &self.settings, machine, base, origin);
+            let mut group =
+                Group::new(self.me, &self.settings, &self.limits, machine, base, origin);
             if let Some(Farewell { term, vote, .. }) = self.left.remove(&id) {
                 group.raft.recover(raft::Record::Term { term, vote });
             }

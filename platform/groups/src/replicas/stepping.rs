@@ -25,7 +25,7 @@ impl<M: Machine> Groups<M> {
     /// Saves and sends what the groups have gathered. The caller repeats it until it has no effect.
     pub fn flush<P: Parent<M>>(&mut self, out: &mut Out<P>) {
         let mut bytes = 0;
-        while let Some(id) = self.dirty.pop_if(|_| bytes < self.settings.frame_bytes) {
+        while let Some(id) = self.dirty.pop_if(|_| bytes < self.limits.frame_bytes) {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             group.raft.flush(&mut self.effects.0);
             // The group is still marked, so this does not list it again.

@@ -42,7 +42,8 @@ impl<M: Machine> Groups<M> {
             let base = Base { position, members: Members::voting(seats(&[self.me])) };
             let origin = Origin { holders: Vec::from([self.me]), parent: None };
             self.size += machine.size();
-            let mut group = Group::new(self.me, &self.settings, machine, base, origin);
+            let mut group =
+                Group::new(self.me, &self.settings, &self.limits, machine, base, origin);
             group.raft.recover(raft::Record::Term { term, vote: None });
             self.groups.insert(id, group);
         }

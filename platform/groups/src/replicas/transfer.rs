@@ -281,7 +281,7 @@ impl<M: Machine> Groups<M> {
             // Two senders must not take turns in interrupting each other.
             Some(it) if it.source.0 != from => return None,
             None if self.is_congested || self.is_short_of_memory => return None,
-            None if self.transfers.incoming.len() >= self.settings.transfers => return None,
+            None if self.transfers.incoming.len() >= self.limits.transfers => return None,
             _ if part.index == 0 => {}
             _ => return None,
         }
@@ -335,7 +335,7 @@ impl<M: Machine> Groups<M> {
 
     fn begin_transfers<P: Parent<M>>(&mut self, out: &mut Out<P>) {
         while self.transfers.outgoing.keys().filter(|(_, to)| self.is_live(*to)).count()
-            < self.settings.transfers
+            < self.limits.transfers
             && let Some(((id, to), is_replacement)) = self.transfers.wanted.pop_first()
         {
             let group = self.groups.get(&id).filter(|it| it.has_member(to) && self.is_live(to));

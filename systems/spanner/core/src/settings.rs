@@ -125,6 +125,8 @@ pub struct Settings {
     /// The timers and sizes of the ranges' consensus groups. Its tick is that of the whole node,
     /// and its `part_bytes` also limits a page of a scan and a piece of a commit.
     pub groups: groups::Settings,
+    /// The limits of those groups.
+    pub group_limits: groups::Limits,
     /// The number of replicas of a range, if the cluster has that many members.
     pub replication: usize,
     /// Where the node is. The replicas of a range keep apart, as far as localities allow.
@@ -189,6 +191,7 @@ impl Default for Settings {
         Settings {
             clock: truetime::Settings::USUAL,
             groups: groups::Settings::default(),
+            group_limits: groups::Limits::default(),
             replication: 3,
             locality: None,
             lease: Duration::from_secs(2),

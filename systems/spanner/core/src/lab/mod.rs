@@ -362,17 +362,16 @@ fn settings(tuning: &Tuning) -> Settings {
         ..tiny.clock
     };
     let Tuning { merge_bytes, lock_bytes, window_bytes, patience, .. } = *tuning;
-    let groups = groups::Settings {
-        part_bytes,
-        window_bytes,
-        batches_in_flight: tuning.batch.min(tiny.groups.batches_in_flight as usize) as u32,
-        transfers: tuning.batch.min(tiny.groups.transfers),
-        frame_bytes: tuning.frame_bytes,
-        ..tiny.groups
-    };
+    let groups = groups::Settings { part_bytes, window_bytes, ..tiny.groups };
+    let mut group_limits = tiny.group_limits;
+    group_limits.batches_in_flight =
+        tuning.batch.min(group_limits.batches_in_flight as usize) as u32;
+    group_limits.transfers = tuning.batch.min(group_limits.transfers);
+    group_limits.frame_bytes = tuning.frame_bytes;
     Settings {
         clock,
         groups,
+        group_limits,
         split_bytes,
         lease,
         retention: if tuning.removals { SHORTEST } else { retention },

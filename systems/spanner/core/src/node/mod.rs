@@ -125,7 +125,7 @@ impl Node {
         Node {
             member,
             time: TrueTime::new(me, settings.clock, is_founder, None),
-            groups: Groups::new(me, settings.groups, mutant),
+            groups: Groups::new(me, settings.groups, mutant).with_limits(settings.group_limits),
             store: Store::default(),
             engine: Engine::new(settings.storage_limits()),
             counts: Counts::default(),
