@@ -28,6 +28,8 @@ enum Check {
     Voter,
 }
 
+const SLOW_DISK: &str = "its disk is much slower than those of its peers";
+
 /// The checks of `/livez`, under etcd's names.
 const LIVE: &[(&str, Check)] = &[("serializable_read", Check::Responds)];
 
@@ -96,6 +98,8 @@ impl EtcdService {
             false => self.problem(is_local, is_excluded(uri, "NOSPACE")).await,
         };
         let problem = match problem {
+            // The local form is that of liveness probes, and a restart makes no disk faster.
+            None if !is_local && self.status.health().is_disk_slow() => Some(SLOW_DISK.into()),
             None if !is_local => self.missing_state().await,
             problem => problem,
         };
