@@ -293,7 +293,6 @@ impl Node {
         exchange.round = round;
         exchange.is_whole = view == self.ring.view();
         exchange.has_offered = true;
-        self.peers.entry(from).and_modify(|peer| peer.is_fresh = true);
         // Otherwise the next tick fetches, and ends the round.
         let is_due = !exchange.is_current() || exchange.offers.is_empty();
         let knows_more = |offer: &Offer| {
@@ -313,6 +312,7 @@ impl Node {
                 self.change_header(partition, out, |header| header.is_complete = false);
             }
         }
+        self.note_answer(from, round);
         self.become_ready(out);
         if is_due {
             self.fetch(from, out);
@@ -390,6 +390,7 @@ impl Node {
         let mut known = late.filter(|(_, dot)| pulled.contains(*dot)).map(|(place, _)| place);
         let missed = known.find(|place| !is_covered(place));
         let has_gap = exchange.after_gap.is_some();
+        self.note_answer(from, pull);
         let stop = self.merge_page(from, page, outlines, out);
         match [next, missed, stop.map(|it| it.place)].into_iter().flatten().min() {
             Some(place) => _ = self.exchanges.entry(from).and_modify(|it| it.place = Some(place)),

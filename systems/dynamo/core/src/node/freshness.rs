@@ -15,8 +15,8 @@ use super::{Mutant, Node};
 /// The deviations by which a step is late after a pause. Others suspect a node after about six.
 const PAUSE_JITTERS: u32 = 5;
 
-/// The ticks after which a heartbeat is overdue.
-const OVERDUE_TICKS: u32 = 2;
+/// The ticks after which a heartbeat counts as held up by a long message.
+const DELAYED_TICKS: u32 = 2;
 
 /// The ticks for which a write may wait behind a long message: half of what its origin waits.
 const DOUBT_TICKS: u32 = 25;
@@ -46,11 +46,20 @@ impl Node {
         let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.is_reachable) else { return };
         let silence = peer.clock.map_or(Duration::ZERO, |it| it.age(out.now()));
         if silence > DOUBT_TICKS * self.settings.tick {
-            peer.needs_survey = true;
+            peer.doubted_at = Some(self.last_number);
             self.doubt_writes_of(from);
         }
-        if silence > OVERDUE_TICKS * self.settings.tick {
+        if silence > DELAYED_TICKS * self.settings.tick {
             self.with_accrual(out, |accrual, out| accrual.watch(from, out));
+        }
+    }
+
+    /// Notes the answer to a survey or a pull. All writes from before that question have arrived.
+    pub(super) fn note_answer(&mut self, from: NodeId, question: u64) {
+        if let Some(peer) = self.peers.get_mut(&from)
+            && peer.doubted_at.is_none_or(|number| number < question)
+        {
+            peer.is_fresh = true;
         }
     }
 

@@ -61,8 +61,8 @@ pub(super) struct Peer {
     pub clock: Option<ClockReading>,
     /// Whether it has answered a survey since the last pause or partition.
     pub is_fresh: bool,
-    /// Whether a long message has put its writes in doubt. Its next heartbeat begins a survey.
-    pub needs_survey: bool,
+    /// The number of the last question at the time when a long message put its writes in doubt.
+    pub doubted_at: Option<u64>,
     /// The program that has sent its last heartbeat, if there was one.
     pub release: Option<Release>,
     /// The partitions of which it has reported a whole copy during this outage.
@@ -211,9 +211,6 @@ impl Node {
         peer.release = Some(Release::of(boot));
         if has_returned {
             peer.copies.clear();
-        }
-        if core::mem::take(&mut peer.needs_survey) {
-            self.restart_exchange(from, out);
         }
         self.with_accrual(out, |accrual, out| match has_returned {
             true => accrual.watch(from, out),

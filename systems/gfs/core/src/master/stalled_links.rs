@@ -13,7 +13,7 @@ use super::Master;
 use crate::effects::Context;
 use crate::settings::Ticks;
 
-/// The links that it remembers. The search in each tick is quadratic.
+/// The most stalled links that the master remembers. The search in each tick is quadratic.
 const MAX_LINKS: usize = 64;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

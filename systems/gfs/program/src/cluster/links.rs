@@ -42,8 +42,8 @@ const MAX_HEAD: usize = 1024;
 /// The time after which a link that takes no bytes counts as broken.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The time within which two connections must time out for the link to count as stalled. One also
-/// does in a short outage. A write is repeated after 10 s.
+/// The time within which two connections must time out for the link to count as stalled. A short
+/// outage makes only one time out. A write is repeated after 10 s.
 const STALL_WINDOW: Duration = Duration::from_secs(30);
 
 /// The time between two empty frames. A write is the only way to learn that a node has restarted.
