@@ -57,7 +57,8 @@ fn a_write_that_has_waited_behind_a_long_message_does_not_overtake_a_later_one()
     assert_eq!(cluster.ask(other, USUAL, "set k late"), "OK");
     cluster.step(coordinator, |node, out| node.message(origin, early, out));
     cluster.lost_direction = None;
-    cluster.run(1000);
+    // This link has lost the answer to a survey, which a real one would only have delayed.
+    cluster.run(5000);
     assert_eq!(cluster.ask(other, USUAL, "get k").trim_matches('"'), "late");
     assert_eq!(cluster.ask(origin, USUAL, "set k again"), "OK");
 }
