@@ -100,7 +100,7 @@ impl Snapshot {
         let (is_live, leader, connected) = (report.is_some(), status.leader(), status.connected());
         let Report { role, problem, members, gauges } = report.unwrap_or_default();
         let obstacle = health.obstacle();
-        // It hears the leader, but cannot pass a request on. A worker connects only when it must.
+        // Such a node gets heartbeats, but cannot forward requests. Workers connect on demand.
         let is_mute = leader.is_some_and(|leader| leader != it.me && !connected.contains(&leader))
             && !served::is_worker(it.me);
         let problem = match () {

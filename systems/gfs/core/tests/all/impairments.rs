@@ -59,7 +59,7 @@ fn no_disk_is_slow_if_all_are() {
     }
 }
 
-/// Stalls the jobs of a kind for ever, by a request whose number has this remainder.
+/// Stalls all jobs of one kind. `remainder` chooses how the node notices that.
 fn stall(network: &mut Network, node: u16, job: JobKind, remainder: u64) {
     loop {
         let id = network.begin(0, append(b'a'));
