@@ -112,11 +112,15 @@ impl Status {
     /// The bit of a node that knows [`Step::Stage`], and its commands and parts.
     pub const KNOWS_STAGING: u64 = 1 << 56;
 
+    /// The bit of a node that knows the stored formats of release 5.
+    pub(crate) const KNOWS_RELEASE_5: u64 = 1 << 58;
+
     pub const FEATURES: u64 = Status::KNOWS_PATIENCE
         | Status::KNOWS_FEED
         | Status::KNOWS_DOWNGRADE
         | Status::KNOWS_LOCALITY
-        | Status::KNOWS_STAGING;
+        | Status::KNOWS_STAGING
+        | Status::KNOWS_RELEASE_5;
 
     /// The place and the limit of the reach. All versions shift the bits from here on out.
     const REACH_SHIFT: u32 = 44;

@@ -132,7 +132,7 @@ fn check(request: &Request) -> Result<(), Refusal> {
         Request::RangeStarts(it) => span(it),
         Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::IsUpgraded => Ok(()),
         Request::HasFeed | Request::Mark | Request::Unlock(..) | Request::Locks(_) => Ok(()),
-        Request::HasDowngrade | Request::Downgrade(..) => Ok(()),
+        Request::HasDowngrade | Request::Downgrade(..) | Request::HasRelease5 => Ok(()),
     }
 }
 
@@ -201,6 +201,7 @@ impl Display for Operation {
                 write!(f, "unlock {} since {mark}", transaction.number)
             }
             Request::HasDowngrade => f.write_str("has downgrade"),
+            Request::HasRelease5 => f.write_str("has release 5"),
             Request::Downgrade(transaction, mark) => {
                 write!(f, "downgrade {} since {mark}", transaction.number)
             }

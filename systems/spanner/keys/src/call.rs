@@ -79,6 +79,8 @@ pub enum Request {
         /// Its place among the parts.
         part: Part,
     },
+    /// Returns [`Response::IsUpgraded`], for the stored formats that release 4 lacks.
+    HasRelease5,
 }
 
 /// The place of a [`Request::CommitPart`].

@@ -109,7 +109,7 @@ impl ModelMap {
                 let arrival = now + self.delay();
                 self.replies.insert((arrival, id), (node, Ok(Response::Now(time, time))));
             }
-            Request::IsUpgraded | Request::HasDowngrade => {
+            Request::IsUpgraded | Request::HasDowngrade | Request::HasRelease5 => {
                 self.replies.insert((now, id), (node, Ok(Response::IsUpgraded(true))));
             }
             Request::RangeStarts(_) => {

@@ -162,7 +162,8 @@ impl Gateway {
             | Request::Split(_)
             | Request::IsUpgraded
             | Request::HasFeed
-            | Request::HasDowngrade => (None, 0),
+            | Request::HasDowngrade
+            | Request::HasRelease5 => (None, 0),
         };
         if let Some(number) = transaction {
             self.begin_call(number, session, id, cx);
@@ -401,6 +402,7 @@ impl Gateway {
                 Job::Unlock(unlocking)
             }
             Request::HasDowngrade => return cx.tell_upgrade(message::Status::KNOWS_DOWNGRADE),
+            Request::HasRelease5 => return cx.tell_upgrade(message::Status::KNOWS_RELEASE_5),
             Request::IsUpgraded => return cx.tell_upgrade(message::Status::KNOWS_PATIENCE),
             Request::HasFeed => return cx.tell_upgrade(message::Status::KNOWS_FEED),
             Request::Abort(_)

@@ -91,3 +91,26 @@ fn a_cluster_is_upgraded_once_no_status_is_of_an_earlier_version() {
         it.call(0, Request::IsUpgraded) == Ok(Response::IsUpgraded(true))
     });
 }
+
+#[test]
+fn the_formats_of_release_5_wait_for_a_node_of_release_4() {
+    const KNOWS_RELEASE_5: u64 = 1 << 58;
+    let mut cluster = two_ranges(None);
+    cluster.hold("n1>n0 Status");
+    cluster.run_for(300);
+    let mut held = cluster.take_held();
+    cluster.hold("n1>n0 Status");
+    for (_, _, message) in &mut held {
+        let Message::Status(status) = message else { unreachable!() };
+        status.mebibytes &= !KNOWS_RELEASE_5;
+    }
+    cluster.deliver(&held);
+    cluster.run_for(10);
+    assert_eq!(cluster.call(0, Request::IsUpgraded), Ok(Response::IsUpgraded(true)));
+    assert_eq!(cluster.call(0, Request::HasRelease5), Ok(Response::IsUpgraded(false)));
+    cluster.take_held();
+    cluster.until("n1 has sent its status", |it| {
+        it.run_for(100);
+        it.call(0, Request::HasRelease5) == Ok(Response::IsUpgraded(true))
+    });
+}

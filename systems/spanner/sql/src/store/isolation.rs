@@ -106,6 +106,21 @@ impl Transaction {
         Ok(())
     }
 
+    /// Fails while a node runs release 4 or an earlier one.
+    pub async fn require_release_5(&self, feature: &str) -> Result<()> {
+        if !self.has_release_5().await? {
+            fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
+        }
+        Ok(())
+    }
+
+    /// Returns whether all nodes know the stored formats of release 5. A silent member counts as
+    /// upgraded, so an earlier release must refuse such a format, and never misread it.
+    pub async fn has_release_5(&self) -> Result<bool> {
+        let response = self.race(self.database.map.call(Request::HasRelease5)).await?;
+        Ok(response.map_err(refusal_error)? == Response::IsUpgraded(true))
+    }
+
     /// Takes the transaction out of wound-wait, unless it has locks already.
     pub fn become_patient(&mut self) {
         if !self.has_locks {

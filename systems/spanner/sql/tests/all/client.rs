@@ -28,6 +28,8 @@ pub struct TestMap {
     pub is_down: AtomicBool,
     /// Whether one node runs release 3.
     pub has_old_node: AtomicBool,
+    /// Whether one node runs release 4.
+    pub has_release_4: AtomicBool,
     /// The number of commits that succeed before `refusal` applies.
     pub spared: AtomicUsize,
     /// The answer to the next commit.
@@ -56,6 +58,11 @@ impl Map for TestMap {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }
         if request == Request::IsUpgraded && self.has_old_node.load(SeqCst) {
+            return Box::pin(async { Ok(Response::IsUpgraded(false)) });
+        }
+        if request == Request::HasRelease5
+            && (self.has_old_node.load(SeqCst) || self.has_release_4.load(SeqCst))
+        {
             return Box::pin(async { Ok(Response::IsUpgraded(false)) });
         }
         if let Request::Commit { transaction, .. } = &request {
