@@ -22,6 +22,8 @@ pub struct Local {
     pub localities: Localities,
     /// Whether all members know the staging of large commits.
     pub may_stage: bool,
+    /// The keys that its leaders had locked by their hashes at the last tick.
+    pub hashed_locks: usize,
 }
 
 /// The counts of a node's work since its start.

@@ -165,6 +165,8 @@ pub struct Settings {
     pub lock_bytes: usize,
     /// The length of that prefix in bytes. The keys must have few different prefixes.
     pub lock_prefix: usize,
+    /// The most keys that the leaders of a node lock by their hashes, in place of such spans.
+    pub hashed_locks: usize,
     /// The number of versions that one scan or one step of the collection passes at most.
     pub scan_versions: usize,
     /// The size of the largest transaction in bytes of keys and values.
@@ -212,6 +214,8 @@ impl Default for Settings {
             // About a thousand short keys.
             lock_bytes: 64 << 10,
             lock_prefix: 0,
+            // About 100 MB.
+            hashed_locks: 8 << 20,
             scan_versions: 8192,
             max_transaction_bytes: 512 << 20,
             max_bytes: 4 << 30,
@@ -252,6 +256,7 @@ impl Settings {
             merge_delay: 20,
             lock_bytes: 256,
             lock_prefix: 4,
+            hashed_locks: 0,
             scan_versions: 6,
             memory_bytes: 4_000,
             block_bytes: 64,

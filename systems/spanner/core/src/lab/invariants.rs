@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use groups::Machine;
 use model::Invariant;
 use spanner_keys::{Lock, Timestamp};
@@ -10,7 +11,7 @@ use super::audit::{LockedRead, Reign};
 use super::disk::{Drive, are_equal};
 use super::server::Server;
 use crate::leader::Leader;
-use crate::names::CommitId;
+use crate::names::{CommitId, TransactionId};
 use crate::range::Target;
 use crate::spans::{Key, Keys};
 use crate::{Node, Range, RangeId};
@@ -133,13 +134,28 @@ fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-/// No two locks conflict, and every prepared write has one that only the log can end.
+/// No two locks conflict, and every prepared write has one that only the log can end. With hashed
+/// locks, a span of a patient transaction may stand for a few of its keys, and so proves nothing.
 fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
+    let has_hashes = nodes(servers).any(|node| node.local.settings.hashed_locks > 0);
     let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, &one[0].drive)));
     for ((id, _, leader, range), drive) in led {
         let mut held = Vec::new();
         for (name, owner) in &leader.locks.owners {
             for (target, mode) in &owner.locks {
+                if has_hashes && name.is_patient() && matches!(target, Target::Span(_)) {
+                    continue;
+                }
+                if let Target::Key(key) = target
+                    && range.span().contains(key)
+                    && leader.locks.hashed.iter().any(|it| {
+                        it.owner != *name
+                            && it.mode.max(*mode) == Lock::Exclusive
+                            && it.may_overlap(target)
+                    })
+                {
+                    return Err(format!("The lock of {name} in {id} conflicts with a hashed one."));
+                }
                 held.extend(target.to_span().intersect(range.span()).map(|it| (name, it, *mode)));
             }
         }
@@ -156,7 +172,7 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
                 let in_memory = prepared.pieces.iter().flat_map(|piece| &piece.changes);
                 let mut changes = in_memory.chain(staged.iter().flatten());
                 owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
-                    && changes.all(|it| has_lock(&owner.locks, &it.key, Lock::Exclusive))
+                    && changes.all(|it| holds(leader, prepared.owner.id, &it.key, Lock::Exclusive))
             });
             if !is_safe {
                 return Err(format!("The leader of {id} does not protect the prepared {commit}."));
@@ -204,7 +220,13 @@ fn is_broken(read: &LockedRead, leader: &Leader, range: &Range, drive: &Drive) -
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =
         inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, read.mode));
-    has_changed || !is_handed_over || !has_lock(&owner.locks, &read.key, read.mode)
+    has_changed || !is_handed_over || !holds(leader, read.owner, &read.key, read.mode)
+}
+
+fn holds(leader: &Leader, id: TransactionId, key: &Bytes, mode: Lock) -> bool {
+    let mut hashed = leader.locks.hashed.iter().filter(|it| it.owner == id && it.mode >= mode);
+    has_lock(&leader.locks.owners[&id].locks, key, mode)
+        || hashed.any(|it| it.may_overlap(&Target::Key(key.clone())))
 }
 
 fn has_lock(locks: &[(Target, Lock)], key: &[u8], mode: Lock) -> bool {

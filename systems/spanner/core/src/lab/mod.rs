@@ -195,6 +195,8 @@ parameters! {
         /// One in this many jobs on files is slow, and clients change a range meanwhile. With 0,
         /// none is.
         slow_jobs: u32 = 64 => [0, 8],
+        /// The most keys that a node locks by their hashes, in place of spans.
+        hashed_locks: usize = 0 => [2, 1_000],
     }
 }
 
@@ -377,6 +379,7 @@ fn settings(tuning: &Tuning) -> Settings {
         retention: if tuning.removals { SHORTEST } else { retention },
         merge_bytes,
         lock_bytes,
+        hashed_locks: tuning.hashed_locks,
         memory_bytes: tuning.memory_bytes,
         block_bytes: tuning.block_bytes,
         merges_garbage: !tuning.removals,

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use lsm::tree::{Fetch, Reader};
 use spanner_keys::{Lock, Refusal, Span, Timestamp};
 
-use super::locks::Promise;
+use super::locks::{NO_CALL, Promise};
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
 use crate::interface::Parent;
 use crate::message::{Answer, Piece, RangeRequest, Step};
@@ -175,7 +175,10 @@ impl Leader {
     ) -> Progress {
         let probe_at = cx.local.now + cx.local.settings.retry;
         self.locks.enter(piece.owner, probe_at);
-        targets.into_iter().for_each(|it| self.locks.grant(piece.owner.id, it, Lock::Exclusive));
+        for target in targets {
+            let lock = (target, Lock::Exclusive);
+            self.locks.grant_compactly(piece.owner.id, lock, NO_CALL, cx.local);
+        }
         let least = if let Step::Commit(least, _) = piece.step { least } else { piece.now };
         self.floor = least.max(Timestamp(self.floor.0.saturating_add(1)));
         assert!(self.floor > cx.range.head.closed, "No piece gets a time that is closed.");
@@ -187,8 +190,9 @@ impl Leader {
                 promise.anchor = Some(anchor.clone());
                 // If the command finds an outcome instead, the coordinator has the same one.
                 parked.memo = Some(Answer::Prepared(at));
-                let (locks, anchor) = (owner.locks.clone(), anchor.clone());
+                let anchor = anchor.clone();
                 let owner = piece.owner;
+                let locks = self.locks.of(owner.id);
                 let preparation = Preparation { commit, settled, owner, anchor, at, locks, writes };
                 match piece.step {
                     Step::Stage(_) => RangeCommand::Stage(preparation),

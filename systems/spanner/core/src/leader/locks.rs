@@ -11,7 +11,9 @@
 //!
 //! Locks cover keys or spans, and are shared or exclusive. A scan locks the part that it has
 //! passed. Above 64 KiB of locks in one range, a transaction's further locks there become one
-//! growing span for each index. So they never cover another table or a sequence.
+//! growing span for each index. So they never cover another table or a sequence. A patient
+//! transaction locks further keys by [their hashes](super::hashed_keys) instead, while its node has
+//! room for those.
 //!
 //! A leader ignores the request to return to a savepoint once it has served a later call, which may
 //! count on the same locks.
@@ -24,6 +26,8 @@ use core::ops::Range;
 use bytes::Bytes;
 use spanner_keys::{Lock, Span, Timestamp};
 
+use super::hashed_keys::HashedKeys;
+use crate::local::Local;
 use crate::names::{CommitId, Contender, RangeId, Token, TransactionId};
 use crate::range::{Holding, Target};
 use crate::settings::{Settings, Ticks};
@@ -38,6 +42,8 @@ pub struct Locks {
     pub owners: BTreeMap<TransactionId, Owner>,
     keys: BTreeMap<Bytes, Vec<(TransactionId, Lock)>>,
     spans: Vec<(Span, TransactionId, Lock)>,
+    /// The locks that are in neither view.
+    pub hashed: Vec<HashedKeys>,
     last_token: Token,
     /// The weight of a transaction's first locks, which no span of a later call absorbs.
     exact_bytes: usize,
@@ -79,9 +85,9 @@ pub struct Promise {
 
 impl Locks {
     pub fn new(range: RangeId, term: u64, settings: &Settings) -> Locks {
-        let (owners, keys, spans) = Default::default();
+        let (owners, keys, spans, hashed) = Default::default();
         let last_token = Token(range, term, 0);
-        Locks { owners, keys, spans, last_token, exact_bytes: settings.lock_bytes }
+        Locks { owners, keys, spans, hashed, last_token, exact_bytes: settings.lock_bytes }
     }
 
     /// Takes the locks that another leader has handed over.
@@ -135,13 +141,28 @@ impl Locks {
         let keys = self.keys.range::<Bytes, _>((Included(target.start()), end));
         let keys = keys.flat_map(|(_, holders)| holders.iter().copied());
         let spans = self.spans.iter().filter(|(span, ..)| target.overlaps(span));
+        let hashed = self.hashed.iter().filter(|it| it.may_overlap(target));
         let held = keys.chain(spans.map(|(_, owner, held)| (*owner, *held)));
+        let held = held.chain(hashed.map(|it| (it.owner, it.mode)));
         held.filter(move |(_, held)| mode.max(*held) == Lock::Exclusive).map(|(owner, _)| owner)
     }
 
     /// Returns whether the lock of another transaction excludes this one.
     pub fn is_contested(&self, id: TransactionId, target: &Target, mode: Lock) -> bool {
         self.conflicts(target, mode).any(|holder| holder != id)
+    }
+
+    /// Returns all locks of a transaction, with a span for each set of hashed keys.
+    pub fn of(&self, id: TransactionId) -> Vec<(Target, Lock)> {
+        let listed = self.owners.get(&id).into_iter().flat_map(|owner| owner.locks.clone());
+        let hashed = self.hashed.iter().filter(|it| it.owner == id);
+        listed.chain(hashed.map(HashedKeys::to_lock)).collect()
+    }
+
+    /// Returns whether a transaction locks its further keys by their hashes.
+    pub fn hashes_keys(&self, id: TransactionId, local: &Local) -> bool {
+        let is_heavy = self.owners.get(&id).is_some_and(|it| it.weight >= self.exact_bytes);
+        is_heavy && id.is_patient() && local.hashed_locks < local.settings.hashed_locks
     }
 
     /// Returns the lock that a transaction must take for a target. Once its locks are heavy, that
@@ -171,8 +192,32 @@ impl Locks {
         self.grant_to_call(id, target, mode, NO_CALL);
     }
 
+    /// Adds such a lock for a call, or for [`NO_CALL`]. A key may be kept as its hash.
+    pub fn grant_compactly(
+        &mut self,
+        id: TransactionId,
+        (target, mode): (Target, Lock),
+        call: u64,
+        local: &Local,
+    ) {
+        let key = match &target {
+            Target::Key(key) if self.hashes_keys(id, local) => key,
+            _ => return self.grant_to_call(id, target, mode, call),
+        };
+        let owner = self.owners.get_mut(&id).expect("A heavy transaction has entered.");
+        owner.last_call = owner.last_call.max(call);
+        owner.has_shared |= mode == Lock::Shared;
+        let is_related = |it: &&mut HashedKeys| {
+            it.owner == id && it.mode == mode && local.settings.may_share_lock(&it.span.start, key)
+        };
+        match self.hashed.iter_mut().find(is_related) {
+            Some(keys) => keys.add(key, call),
+            None => self.hashed.push(HashedKeys::new(id, key, mode, call)),
+        }
+    }
+
     /// Adds such a lock, which [`Self::release_calls`] can take back.
-    pub fn grant_to_call(&mut self, id: TransactionId, target: Target, mode: Lock, mut call: u64) {
+    fn grant_to_call(&mut self, id: TransactionId, target: Target, mode: Lock, mut call: u64) {
         let Some(owner) = self.owners.get_mut(&id) else { return };
         owner.last_call = owner.last_call.max(call);
         let own = || self.spans.iter().filter(|(_, holder, held)| *holder == id && *held >= mode);
@@ -215,7 +260,9 @@ impl Locks {
         if owner.promise.is_some() || owner.last_call >= calls.end {
             return;
         }
-        let released = owner.remove_locks(|_, call| call != NO_CALL && calls.contains(&call));
+        let is_released = |call: u64| call != NO_CALL && calls.contains(&call);
+        self.hashed.retain(|it| it.owner != id || !is_released(it.call));
+        let released = owner.remove_locks(|_, call| is_released(call));
         for ((target, mode), _) in released {
             self.remove_lock(id, target, mode);
         }
@@ -229,6 +276,7 @@ impl Locks {
         if owner.promise.is_some() || last_call == NO_CALL || !calls.contains(&last_call) {
             return;
         }
+        self.hashed.iter_mut().filter(|it| it.owner == id).for_each(|it| it.mode = Lock::Shared);
         for ((target, mode), call) in owner.remove_locks(|(_, mode), _| *mode == Lock::Exclusive) {
             self.remove_lock(id, target.clone(), mode);
             self.grant_to_call(id, target, Lock::Shared, call);
@@ -239,6 +287,7 @@ impl Locks {
     pub fn release(&mut self, id: TransactionId) {
         let Some(owner) = self.owners.remove(&id) else { return };
         self.spans.retain(|(_, holder, _)| *holder != id);
+        self.hashed.retain(|it| it.owner != id);
         for (target, _) in owner.locks {
             if let Target::Key(key) = target {
                 self.remove_holders(key, |(holder, _)| *holder == id);
@@ -261,7 +310,7 @@ impl Locks {
             if weight > limit {
                 break;
             }
-            holdings.extend(owner.holdings(*id, span));
+            holdings.extend(owner.holdings(*id, span, &self.hashed));
         }
         holdings
     }
@@ -295,12 +344,20 @@ impl Locks {
 
 impl Owner {
     /// Returns its locks within a span, in the form that [`Holding`] describes.
-    fn holdings(&self, id: TransactionId, span: &Span) -> impl Iterator<Item = Holding> {
+    fn holdings(
+        &self,
+        id: TransactionId,
+        span: &Span,
+        hashed: &[HashedKeys],
+    ) -> impl Iterator<Item = Holding> {
         let mut by_call = BTreeMap::from([(NO_CALL, Vec::new()), (self.last_call, Vec::new())]);
         for (lock, call) in self.locks.iter().zip(&self.calls) {
             if lock.0.overlaps(span) {
                 by_call.entry(*call).or_default().push(lock.clone());
             }
+        }
+        for keys in hashed.iter().filter(|it| it.owner == id && it.span.overlaps(span)) {
+            by_call.entry(keys.call).or_default().push(keys.to_lock());
         }
         by_call.into_iter().map(move |(call, locks)| {
             let age = if call == NO_CALL { self.age } else { Timestamp(call) };

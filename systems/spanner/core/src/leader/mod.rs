@@ -6,6 +6,7 @@
 mod commits;
 mod demand;
 mod fetches;
+mod hashed_keys;
 mod locks;
 mod reads;
 mod report;
@@ -33,6 +34,7 @@ use crate::work::Engine;
 pub use commits::LOST_LOCK;
 use demand::Demand;
 use fetches::Needs;
+use hashed_keys::HashedKeys;
 use locks::{Locks, NO_CALL, Promise};
 use unstaging::Unstaging;
 use upkeep::Load;
@@ -306,6 +308,11 @@ impl Leader {
     /// Returns whether it needs every tick.
     pub fn is_busy(&self) -> bool {
         !self.is_idle() || self.phase != Phase::Serving
+    }
+
+    /// Returns the number of keys that it has locked by their hashes.
+    pub fn hashed_locks(&self) -> usize {
+        self.locks.hashed.iter().map(HashedKeys::count).sum()
     }
 
     /// Lets the parked requests try again.

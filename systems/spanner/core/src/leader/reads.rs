@@ -79,7 +79,7 @@ impl Leader {
             if let Some((owner, mode, target)) = lock {
                 let entry = self.locks.enter(owner, cx.local.now + cx.local.settings.retry);
                 widen(&mut entry.read_span, &passed.to_span());
-                self.locks.grant_to_call(owner.id, target, mode, parked.call());
+                self.locks.grant_compactly(owner.id, (target, mode), parked.call(), cx.local);
             }
             pages.push(page);
             latest = latest.max(newest);
@@ -121,6 +121,9 @@ impl Leader {
         is_gentle: bool,
         cx: &Context<'_, impl Parent>,
     ) -> Target {
+        if matches!(passed, Target::Key(_)) && self.locks.hashes_keys(id, cx.local) {
+            return passed.clone();
+        }
         let wide = self.locks.escalate(id, passed.clone(), mode, &cx.local.settings);
         if is_gentle && wide != *passed && self.locks.is_contested(id, &wide, mode) {
             // The further locks grow from this span.

@@ -12,13 +12,13 @@ impl Leader {
     /// Adds them to a report. The locks of keys that begin with `detailed` stay apart.
     pub fn report_locks(&self, detailed: &[u8], local: &Local, report: &mut Locks) {
         let mut held = BTreeSet::new();
-        for (id, owner) in &self.locks.owners {
-            for (target, mode) in &owner.locks {
+        for id in self.locks.owners.keys() {
+            for (target, mode) in self.locks.of(*id) {
                 let mut key = target.start().clone();
                 if !key.starts_with(detailed) {
                     key.truncate(local.settings.lock_prefix);
                 }
-                held.insert(Held { transaction: (*id).into(), key, mode: *mode });
+                held.insert(Held { transaction: (*id).into(), key, mode });
             }
         }
         report.held.extend(held);

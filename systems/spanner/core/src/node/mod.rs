@@ -139,6 +139,7 @@ impl Node {
                 routes,
                 localities,
                 may_stage: false,
+                hashed_locks: 0,
             },
             stage: Stage::Starting,
             has_filled: false,

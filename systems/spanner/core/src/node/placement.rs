@@ -233,10 +233,12 @@ impl Node {
         successors: impl Iterator<Item = NodeId> + Clone,
         slack: u64,
     ) -> Option<NodeId> {
-        if !self.local.settings.is_balancing {
+        let leader = self.leaders.get(&id)?;
+        // A successor would get spans for hashed locks, and those block other transactions.
+        if !self.local.settings.is_balancing || leader.hashed_locks() > 0 {
             return None;
         }
-        let demand = &self.leaders.get(&id)?.demand;
+        let demand = &leader.demand;
         let attractor = successors.clone().find(|node| Some(*node) == demand.attractor());
         // A node from before the feed would give the range back for the balance.
         if attractor.is_some_and(|node| self.status(node).knows(Status::KNOWS_FEED)) {

@@ -135,6 +135,8 @@ impl Node {
         self.tick_scrub(out);
         turn.iter().for_each(|id| self.close_if_behind(*id, out));
         let mut due = mem::take(&mut self.upkeep.busy);
+        let busy_leaders = due.iter().filter_map(|id| self.leaders.get(id));
+        self.local.hashed_locks = busy_leaders.map(Leader::hashed_locks).sum();
         due.extend(turn.into_iter().chain(mem::take(&mut self.upkeep.doubtful)));
         let time = self.time.now(out.now()).map(|it| Timestamp(it.earliest));
         let live = self.statuses.iter().filter(|(node, _)| self.groups.is_live(**node));

@@ -7,6 +7,7 @@ mod commits;
 mod drive;
 mod feed;
 mod impairments;
+mod imports;
 mod map;
 mod members;
 mod parts;
