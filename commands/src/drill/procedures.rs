@@ -227,6 +227,10 @@ fn lost_majority(cluster: &mut Cluster<'_>) -> Step {
     if cluster.runbook.design().has_quorums() {
         cluster.await_alert(THIRD, &[Alert::MemberUnreachable])?;
     }
+    if cluster.runbook.design() == Design::Consensus {
+        // The writes may have missed an idle shard, whose quorum must include the survivor too.
+        cluster.check()?;
+    }
     hand_over_single_copies(cluster, SECOND)?;
     cluster.kill(SECOND)?;
     match cluster.runbook.design() {

@@ -17,7 +17,7 @@ use super::Node;
 use crate::interface::Record;
 use crate::message::{Message, RangeRequest};
 use crate::names::{CommitId, RangeId};
-use crate::range::{Head, Trace};
+use crate::range::{self, Head, Logs, Trace};
 use crate::settings::Ticks;
 
 /// The times that the replicas of a node should reach.
@@ -93,13 +93,11 @@ impl Node {
         // A piece is prepared some time before its commit.
         let margin = self.local.settings.lease.as_micros() as u64;
         let since = Timestamp(self.earliest_closed().0.saturating_sub(margin));
-        let mut commands = Vec::new();
+        let mut logs = Logs::new();
         for (id, group) in self.groups.from(RangeId(0)) {
-            commands.extend(group.applied_commands().map(|command| (id, command.clone())));
+            logs.insert(id, group.applied_commands().map(|command| &**command).collect());
         }
-        let logged =
-            commands.into_iter().filter_map(move |(id, it)| Some((id, Trace::of(&it, since)?)));
-        let traces = self.closing.traces.clone().into_iter().chain(logged);
+        let traces = range::traces(&self.closing.traces, &logs, since).into_iter();
         let aligned = self.closing.is_aligned.then_some(Record::Aligned);
         aligned.into_iter().chain(traces.map(|(id, trace)| Record::Trace(id, trace)))
     }

@@ -114,10 +114,13 @@ impl Node {
             salvage.write(rows);
             return Ok((salvage, Some(loss)));
         }
-        if salvage.lag() <= self.longest_idle_lag()
-            && salvage.is_tail_whole()
-            && let Some(rows) = review(&mut salvage)
-        {
+        let flaw = if salvage.lag() > self.longest_idle_lag() {
+            "a range of this node was behind"
+        } else if salvage.first_torn().is_some() {
+            "a range of this node lacks its part of a commit"
+        } else if !salvage.is_tail_whole() {
+            "the logs of this node do not show that its last commits are whole"
+        } else if let Some(rows) = review(&mut salvage) {
             salvage.write(rows);
             let loss = format!(
                 "every commit is kept up to {}. Each later one is lost, or is kept whole with all \
@@ -126,11 +129,12 @@ impl Node {
             );
             let loss = salvage.has_tail().then_some(loss);
             return Ok((salvage, loss));
-        }
+        } else {
+            "this node lacks a definition that its last commits need"
+        };
         salvage.undo_after(proven)?;
         let loss = format!(
-            "a range of this node was behind. The data is that of {}, and all later commits are \
-             undone",
+            "{flaw}. The data is that of {}, and all later commits are undone",
             describe(proven)
         );
         Ok((salvage, Some(loss)))

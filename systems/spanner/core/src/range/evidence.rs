@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 use super::{RangeCommand, Target, Writes};
-use crate::names::CommitId;
+use crate::names::{CommitId, RangeId};
 use crate::spans::{Keys, widen};
 
 /// An entry of a commit without its values. A checkpoint keeps those of the last moments.
@@ -45,9 +45,57 @@ pub struct Evidence {
     pub resolved: BTreeSet<Timestamp>,
 }
 
+/// The commands in the log of each replica.
+pub type Logs<'a> = BTreeMap<RangeId, Vec<&'a RangeCommand>>;
+
+/// Returns the traces of the commits after a time, each for the replicas that have its entry's
+/// effect. A split passes prepared pieces on, so the new range gets their traces too. The `kept`
+/// traces are those of a checkpoint.
+pub fn traces(
+    kept: &[(RangeId, Trace)],
+    logs: &Logs<'_>,
+    since: Timestamp,
+) -> Vec<(RangeId, Trace)> {
+    let mut all = Vec::from(kept);
+    for (id, commands) in logs {
+        // The ranges that have split off after the entry at hand.
+        let mut heirs = Vec::new();
+        let mut logged = Vec::new();
+        for command in commands.iter().rev() {
+            if let RangeCommand::Split { range, .. } = command {
+                add_with_descendants(*range, logs, &mut heirs);
+            } else if let Some(trace) = Trace::of(command, since) {
+                all.extend(trace.for_heirs(&heirs));
+                logged.push((*id, trace));
+            }
+        }
+        if !heirs.is_empty() {
+            let piece = |command: &&RangeCommand| Trace::of(command, Timestamp(0))?.prepared();
+            let pieces = BTreeSet::from_iter(commands.iter().filter_map(piece));
+            // Any other piece precedes the whole log.
+            for (_, trace) in kept.iter().filter(|(of, _)| of == id) {
+                if trace.prepared().is_some_and(|commit| !pieces.contains(&commit)) {
+                    all.extend(trace.for_heirs(&heirs));
+                }
+            }
+        }
+        all.extend(logged.into_iter().rev());
+    }
+    all
+}
+
+fn add_with_descendants(id: RangeId, logs: &Logs<'_>, ranges: &mut Vec<RangeId>) {
+    ranges.push(id);
+    for command in logs.get(&id).into_iter().flatten() {
+        if let RangeCommand::Split { range, .. } = command {
+            add_with_descendants(*range, logs, ranges);
+        }
+    }
+}
+
 impl Trace {
     /// Returns the trace of a command, unless it is no part of a commit after `since`.
-    pub fn of(command: &RangeCommand, since: Timestamp) -> Option<Trace> {
+    fn of(command: &RangeCommand, since: Timestamp) -> Option<Trace> {
         match command {
             RangeCommand::Prepare(it) | RangeCommand::Stage(it) if it.at > since => {
                 Trace::of_piece(it.commit, &it.writes, &it.locks)
@@ -69,6 +117,22 @@ impl Trace {
             }
             _ => None,
         }
+    }
+
+    /// Returns the commit of a prepared piece.
+    fn prepared(&self) -> Option<CommitId> {
+        match self {
+            Trace::Prepared(commit, _) => Some(*commit),
+            Trace::Decided(_) | Trace::Resolved(..) => None,
+        }
+    }
+
+    /// Returns a copy of a piece's trace for each of some ranges.
+    fn for_heirs(&self, heirs: &[RangeId]) -> Vec<(RangeId, Trace)> {
+        if self.prepared().is_none() {
+            return Vec::new();
+        }
+        heirs.iter().map(|heir| (*heir, self.clone())).collect()
     }
 
     fn of_piece(commit: CommitId, writes: &Writes, locks: &[(Target, Lock)]) -> Option<Trace> {

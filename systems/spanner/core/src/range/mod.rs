@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
 pub use command::{Change, Preparation, RangeCommand, Verdict, Writes};
-pub use evidence::Trace;
+pub use evidence::{Logs, Trace, traces};
 pub use layers::TreeId;
 pub use loader::{Loader, Rewriter, file_of, write_file};
 pub use outcomes::{Outcomes, Settled};

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use groups::{Groups, Machine};
 use spanner_keys::{Span, Timestamp};
 
-use super::evidence::{Decision, Evidence, Trace};
+use super::evidence::{self, Decision, Evidence, Logs, Trace};
 use super::versions::{self, Version, bounds_of};
 use super::{Mark, Range, RangeCommand, Rewriter};
 use crate::names::RangeId;
@@ -117,13 +117,17 @@ impl Salvage {
         groups.apply_whole_logs();
         let ranges = cover(groups)?;
         let mut committed = BTreeMap::new();
+        let replicas = groups.from(RangeId(0));
+        let logs = Logs::from_iter(replicas.map(|(id, it)| (id, it.logged_commands().collect())));
+        let mut by_range = BTreeMap::<RangeId, Vec<Trace>>::new();
+        for (id, trace) in evidence::traces(traces, &logs, Timestamp(0)) {
+            by_range.entry(id).or_default().push(trace);
+        }
         let mut evidence = Evidence::default();
         for (id, range) in &ranges {
             let time = committed_time(&before, *id, range.span());
             committed.insert(*id, time);
-            let kept = traces.iter().filter(|(of, _)| of == id).map(|(_, trace)| trace.clone());
-            let commands = groups.get(*id).into_iter().flat_map(|it| it.logged_commands());
-            for trace in kept.chain(commands.filter_map(|it| Trace::of(it, Timestamp(0)))) {
+            for trace in by_range.remove(id).unwrap_or_default() {
                 evidence.add(trace, range.span(), time);
             }
         }

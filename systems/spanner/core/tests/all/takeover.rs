@@ -1,7 +1,7 @@
 //! A survivor goes on alone, with all of each transaction or none of it.
 
 use spanner::{Record, Settings};
-use spanner_keys::{View, Write};
+use spanner_keys::{Request, Response, View, Write};
 
 use crate::cluster::{Cluster, bytes, commit, put, shared, span};
 use crate::commits::two_ranges;
@@ -152,6 +152,47 @@ fn a_survivor_of_every_quorum_loses_nothing_although_a_range_is_idle() {
         }
         assert!(!cluster.take_over(2).unwrap().contains("undone"));
         assert_eq!(both(&mut cluster, 2), ["3", "3"]);
+    }
+}
+
+#[test]
+fn a_survivor_of_every_quorum_keeps_the_commits_around_recent_splits() {
+    for seed in 0..budget::quick_or_long(20, 400) {
+        let mut cluster = Cluster::with(3, Settings::default(), None, seed);
+        let mut tickets = Vec::new();
+        cluster.world().faults = 15;
+        for number in 0..12 {
+            if number == 9 {
+                cluster.world().faults = 0;
+                cluster.crash(0);
+            }
+            let node = 1 + cluster.draw(2) as u16;
+            if number < 4 {
+                cluster.submit(node, Request::Split(bytes(&format!("k{number:02}"))));
+            }
+            let keys = [format!("a{number:02}"), format!("k{number:02}")];
+            let request = commit(cluster.begin(), keys.iter().map(|key| put(key, "1")).collect());
+            tickets.push((keys, cluster.submit(node, request)));
+            let pause = cluster.draw(20);
+            cluster.run_for(pause as u64);
+        }
+        let mut acknowledged = Vec::new();
+        for (keys, ticket) in tickets {
+            if let Ok(Response::Committed(_)) = cluster.finish(ticket) {
+                acknowledged.extend(keys);
+            }
+        }
+        assert!(!acknowledged.is_empty());
+        // The leaders of idle ranges must bring the survivor up to date, too.
+        for key in &acknowledged {
+            cluster.get(2, View::Strong, key);
+        }
+        if seed % 2 == 0 {
+            cluster.checkpoint(2);
+        }
+        let loss = cluster.take_over(2).unwrap();
+        assert!(!loss.contains("undone"), "seed {seed}: {loss}");
+        assert!(acknowledged.iter().all(|key| cluster.get(2, View::Strong, key).is_some()));
     }
 }
 
