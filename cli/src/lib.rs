@@ -16,6 +16,7 @@ mod maelstrom;
 #[cfg(feature = "program")]
 mod measure;
 #[cfg(feature = "program")]
+mod presets;
 mod program;
 #[cfg(feature = "program")]
 mod system_protocols;

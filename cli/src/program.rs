@@ -19,7 +19,8 @@ const START: &str = "\
 Start here:
   synod learn                           read lessons in the browser, from logical clocks to CAP
   synod up                              start a three-node cluster for any etcd v3 client
-  synod check raft                      check every short run of the same Raft
+  synod postgres up                     the same for PostgreSQL's clients; also: synod redis up
+  synod check raft                      check every short run of the Raft that they run
   synod sim raft --nodes 5 --runs 1000  simulate it under faults; every failure can be replayed
   synod trace raft --diagram run.html   draw one run
   synod run raft                        run it as real processes over TCP

@@ -8,6 +8,8 @@ use commands::installed;
 use commands::lab::external;
 use commands::print::print_line;
 
+use crate::presets::Preset;
+
 // The constant SYSTEMS, from build.rs.
 include!(concat!(env!("OUT_DIR"), "/systems.rs"));
 
@@ -24,7 +26,7 @@ pub fn forward(name: &str, arguments: &[OsString]) -> Result<(), Failure> {
         None if SYSTEMS.contains(&name) => {
             Err(Failure::new(installed::describe_missing(&format!("synod-{name}"))))
         }
-        None => Ok(()),
+        None => Preset::find(name).map_or(Ok(()), |preset| Err(preset.execute(arguments))),
     }
 }
 

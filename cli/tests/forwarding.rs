@@ -25,6 +25,25 @@ fn a_system_gets_its_arguments_and_decides_the_exit_code() {
 }
 
 #[test]
+fn a_preset_runs_its_system_with_a_switch_and_a_directory_of_its_own() {
+    let synod = synod();
+    assert!(synod.run(&["postgres", "up"]).1.contains("`synod-spanner` is neither beside"));
+    synod.add_script("bin/synod-spanner", "printf '[%s]' \"$@\" $SYNOD_SPANNER_UP_DATA");
+    synod.add_script("bin/synod-dynamo", ECHO);
+    for (line, expected) in [
+        ("postgres up --nodes 1", "[up][--postgres][--nodes][1][synod-postgres-data]"),
+        ("redis serve --data d", "[serve][--consistent][--data][d]"),
+        ("redis up --consistent", "[up][--consistent]"),
+        ("redis config check f", "[config][check][f][--][--consistent]"),
+        ("redis members", "[members]"),
+    ] {
+        assert_eq!(synod.run(&Vec::from_iter(line.split(' '))).1, expected);
+    }
+    synod.add_script("path/synod-redis", "printf own");
+    assert_eq!(synod.run(&["redis", "up"]).1, "own");
+}
+
+#[test]
 fn a_signal_reaches_the_system() {
     let synod = synod();
     synod.add_script("bin/synod-toy", "echo $$; read line");

@@ -19,6 +19,7 @@ use tokio::net::TcpStream;
 use super::client::Client;
 use super::drill_profile::DrillProfile;
 use super::logins::Logins;
+use super::preset::Preset;
 use crate::failure::Failure;
 
 /// A served system. Its value holds its own flags, which `serve`, `up` and `chaos` all take.
@@ -69,6 +70,14 @@ pub trait System: Args + 'static {
     fn prepare(&self) -> Result<(), Failure> {
         Ok(())
     }
+
+    /// Returns the switch that founds a cluster with other defaults, if it has one.
+    fn preset(&self) -> Option<Preset> {
+        None
+    }
+
+    /// Sets that switch as the cluster has it, before a node starts.
+    fn set_preset(&mut self, _is_set: bool) {}
 
     /// Returns the names of its files in a node's data directory that describe the log there. A
     /// node that joins as a new member sets them aside with that log.

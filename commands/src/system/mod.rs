@@ -33,6 +33,7 @@ mod offered;
 mod operator;
 mod over_order;
 mod peer_tls;
+mod preset;
 mod program;
 mod running;
 mod salvage;
@@ -61,6 +62,7 @@ pub use operator::{Contact, Operator};
 pub use over_order::{
     MemberProcess, Ordered, OverOrder, OverRaft, OverZab, ReplicatedState, ThreadSafeMachine,
 };
+pub use preset::Preset;
 pub use program::{OwnCommand, main, main_with};
 pub use security::{only_reads_members, searches_for_members};
 pub use served_order::ServedOrder;

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::definition::{Replication, System};
 use super::join::PROTOCOL_QUESTION;
 use super::moves::Moves;
-use super::security;
+use super::{preset, security};
 use crate::service::memory;
 use crate::service::systemd::{Readiness, Systemd};
 
@@ -221,6 +221,9 @@ async fn answer_questions<S: System>(
             question = node.next_question() => open.push(async move {
                 if question.bytes == PROTOCOL_QUESTION {
                     return question.answer(S::Replication::PROTOCOL.to_string().as_bytes());
+                }
+                if question.bytes == preset::QUESTION {
+                    return question.answer(preset::answer(&config.data));
                 }
                 let Some(question) = security::admit(system, question) else { return };
                 let Some(question) = console.adopt(question).await else { return };

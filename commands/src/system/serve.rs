@@ -23,6 +23,7 @@ use super::interfaces::{BindFlags, Interfaces};
 use super::join::PeerClient;
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, RoleFlag};
+use super::preset;
 use super::running::Setup;
 use super::workers::check_has_no_worker;
 use crate::cluster::cluster_file;
@@ -127,9 +128,11 @@ impl<S: System> Serve<S> {
         interfaces.with_admin(admin)?.into_iter().try_for_each(preflight::check_port_is_free)?;
         let outputs = self.log.open()?;
         let tls = self.flags.tls.of_node(&own.peers.host, &self.data)?;
+        let knows_preset = self.find_preset(tls.as_ref())?;
         let takeover = self.take_over(&own, &interfaces, tls.as_ref())?;
         self.check_founders(&own, tls.as_ref())?;
         let place = self.find_place(self.intent(&own, tls.is_some()), &own, tls.as_ref())?;
+        self.keep_preset(knows_preset, tls.as_ref())?;
         let mut config = self.config(&place, &interfaces)?;
         config.tls = tls.clone();
         config.timing = timing;
@@ -200,6 +203,32 @@ impl<S: System> Serve<S> {
         Ok(urls.find_map(|url| client.protocol_at(&url)))
     }
 
+    /// Takes the preset of this node's directory or cluster. Returns whether one of them has told.
+    fn find_preset(&mut self, tls: Option<&Arc<Credentials>>) -> Result<bool, Failure> {
+        let Some(switch) = self.flags.system.preset() else { return Ok(false) };
+        let ask = || preset::ask(&self.peer_client(tls), &self.contacts(tls.is_some()));
+        let of_cluster = preset::stored(&self.data).or_else(ask);
+        switch.check(of_cluster)?;
+        self.flags.system.set_preset(of_cluster.unwrap_or(switch.is_set));
+        Ok(of_cluster.is_some())
+    }
+
+    /// Stores the preset of a node that has found its place.
+    fn keep_preset(
+        &mut self,
+        is_known: bool,
+        tls: Option<&Arc<Credentials>>,
+    ) -> Result<(), Failure> {
+        if !is_known && self.members.is_empty() {
+            // A contact may have started while this node has waited to join.
+            self.find_preset(tls)?;
+        }
+        match self.flags.system.preset() {
+            Some(switch) if !has_log(&self.data) => preset::store(&self.data, switch.is_set),
+            _ => Ok(()),
+        }
+    }
+
     /// Replaces a default port that another system has taken. Returns the warning about that.
     fn yield_shared_port(&mut self) -> Result<Option<String>, Failure> {
         let Some((shared, spare)) = self.shared_port()? else { return Ok(None) };
@@ -259,6 +288,9 @@ impl<S: System> Serve<S> {
             self.flags.security.warning(&self.flags.system, &self.flags.tls).map(String::from),
         );
         self.check_directory()?;
+        if let Some(switch) = self.flags.system.preset() {
+            switch.check(preset::stored(&self.data))?;
+        }
         warnings.extend(preflight::check_folder(&self.data)?);
         let admin = self.admin(&own)?;
         let mut clients = own.clients.to_string();

@@ -9,6 +9,7 @@ use super::addresses::{ADMIN, loopback};
 use super::definition::{Replication, System};
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, WorkersFlag};
+use super::preset;
 use crate::cluster::up::{Cluster, UpFlags};
 use crate::cluster::{cluster_file, supervisor, workers};
 use crate::failure::Failure;
@@ -32,7 +33,7 @@ pub struct Up<S: System> {
 
 impl<S: System> Up<S> {
     /// Runs the cluster until it is asked to stop. Each node gets the `node_flags`.
-    pub fn run(self, node_flags: Vec<String>) -> Result<(), Failure> {
+    pub fn run(self, mut node_flags: Vec<String>) -> Result<(), Failure> {
         let flags = &self.cluster;
         let all = self.with_workers();
         all.check_ports()?;
@@ -44,6 +45,7 @@ impl<S: System> Up<S> {
             let checked = node::foreign_folder::check(directory, S::NUMBER);
             checked.map_err(|error| Failure::new(error.to_string()))?;
         }
+        node_flags.extend(self.stored_preset()?);
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.node.export.pass_down();
         let surroundings = self.node.system.surround(&flags.data, Some(flags.base_port))?;
@@ -79,6 +81,15 @@ impl<S: System> Up<S> {
         UpFlags { nodes, data: self.cluster.data.clone(), ..self.cluster }
     }
 
+    /// Returns the switch of a preset that only the data has, for a node that has lost its own.
+    fn stored_preset(&self) -> Result<Option<String>, Failure> {
+        let Some(switch) = self.node.system.preset() else { return Ok(None) };
+        let mut nodes = (0..self.cluster.nodes).map(|it| self.cluster.data.join(format!("n{it}")));
+        let stored = nodes.find_map(|data| preset::stored(&data));
+        switch.check(stored)?;
+        Ok((stored == Some(true) && !switch.is_set).then(|| format!("--{}", switch.flag)))
+    }
+
     /// Returns the protocol in the log of a node, if the cluster has run before.
     pub(super) fn stored_protocol(&self) -> Option<Protocol> {
         let entries = std::fs::read_dir(&self.cluster.data).ok()?;
@@ -89,6 +100,7 @@ impl<S: System> Up<S> {
     /// Checks all flags and the files that they name. Returns what would run.
     pub fn check(&self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         self.node.check()?;
+        self.stored_preset()?;
         self.with_workers().check(warnings)
     }
 }

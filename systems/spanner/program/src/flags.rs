@@ -27,6 +27,10 @@ const MAX_PLACE_BYTES: usize = 64;
 /// regions and zones.
 #[derive(Clone, clap::Args)]
 pub struct Spanner {
+    /// Found a cluster with the defaults that PostgreSQL's applications expect: READ COMMITTED, and
+    /// the disk as the limit of data and transactions. That choice is stored with the data
+    #[arg(long)]
+    pub postgres: bool,
     /// How many nodes keep each range
     #[arg(long, value_name = "COUNT", default_value_t = usual().replication as u8,
         value_parser = value_parser!(u8).range(1..=9))]
@@ -64,17 +68,18 @@ pub struct Spanner {
         value_parser = value_parser!(u32).range(1..))]
     clock_drift: u32,
     /// The size of a node's replicas, with old versions, above which only deletions commit
-    #[arg(long, value_name = "BYTES", default_value_t = usual().max_bytes)]
-    max_data_bytes: u64,
+    /// [default: 4294967296; with --postgres, no limit]
+    #[arg(long, value_name = "BYTES")]
+    max_data_bytes: Option<u64>,
     /// The memory of a node for its replicas: recent writes, logs, and the cache of its data files
     #[arg(long, value_name = "BYTES", default_value_t = usual().memory_bytes,
         value_parser = value_parser!(u64).range(MIN_MEMORY_BYTES..))]
     data_memory_bytes: u64,
     /// The size of the writes of one transaction. They need not fit into memory, so it may be
-    /// raised up to 128 GiB
-    #[arg(long, value_name = "BYTES", default_value_t = usual().max_transaction_bytes,
+    /// raised up to 128 GiB [default: 536870912; with --postgres, 128 GiB]
+    #[arg(long, value_name = "BYTES",
         value_parser = value_parser!(u64).range(1024..=MAX_TRANSACTION_BYTES))]
-    max_transaction_bytes: u64,
+    max_transaction_bytes: Option<u64>,
     /// The memory of one statement, for sorts, joins, groups and results. Above half of it,
     /// they use temporary files
     #[arg(long, value_name = "BYTES", default_value_t = Limits::default().statement_bytes)]
@@ -90,10 +95,11 @@ pub struct Spanner {
     /// The threads that serve clients and run their SQL [default: the number of cores]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=1024))]
     client_threads: Option<u16>,
-    /// The isolation level of a session that chooses none
-    #[arg(long, value_name = "LEVEL", default_value = "serializable",
+    /// The isolation level of a session that chooses none [default: serializable; with --postgres,
+    /// read committed]
+    #[arg(long, value_name = "LEVEL",
         value_parser = ["serializable", "repeatable read", "read committed"])]
-    pub default_transaction_isolation: String,
+    default_transaction_isolation: Option<String>,
     #[command(flatten)]
     pub access: Access,
 }
@@ -129,8 +135,8 @@ impl Spanner {
             split_load: u64::from(self.range_load) * window(),
             // Otherwise the halves of a range could merge again.
             merge_bytes: usual.merge_bytes.min(self.range_bytes / 8),
-            max_transaction_bytes: self.max_transaction_bytes,
-            max_bytes: self.max_data_bytes,
+            max_transaction_bytes: self.max_transaction_bytes(),
+            max_bytes: self.max_data_bytes(),
             memory_bytes: self.data_memory_bytes,
             ..usual
         }
@@ -158,9 +164,26 @@ impl Spanner {
         Limits {
             statement_bytes: self.max_statement_bytes,
             // A session also counts the memory around each key and value.
-            transaction_bytes: 2 * self.max_transaction_bytes as usize,
+            transaction_bytes: 2 * self.max_transaction_bytes() as usize,
             node_bytes: self.max_work_bytes,
         }
+    }
+
+    /// Returns the isolation level of a session that chooses none.
+    pub fn default_transaction_isolation(&self) -> &str {
+        let default = if self.postgres { "read committed" } else { "serializable" };
+        self.default_transaction_isolation.as_deref().unwrap_or(default)
+    }
+
+    fn max_data_bytes(&self) -> u64 {
+        let default = if self.postgres { u64::MAX } else { usual().max_bytes };
+        self.max_data_bytes.unwrap_or(default)
+    }
+
+    fn max_transaction_bytes(&self) -> u64 {
+        let default =
+            if self.postgres { MAX_TRANSACTION_BYTES } else { usual().max_transaction_bytes };
+        self.max_transaction_bytes.unwrap_or(default)
     }
 }
 

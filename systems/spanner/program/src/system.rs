@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use commands::system::{
-    ClientThreads, DrillProfile, Logins, OverRaft, Replication, System, answer_member_question,
+    ClientThreads, DrillProfile, Logins, OverRaft, Preset, Replication, System,
+    answer_member_question,
 };
 use node::admin::{Content, Page};
 use node::peers::Question;
@@ -83,6 +84,14 @@ impl System for Spanner {
         }
         self.settings().clock.check().map_err(|why| Failure::new(format!("--clock-{why}")))?;
         self.access.load()
+    }
+
+    fn preset(&self) -> Option<Preset> {
+        Some(Preset::new("postgres", self.postgres))
+    }
+
+    fn set_preset(&mut self, is_set: bool) {
+        self.postgres = is_set;
     }
 
     fn logins(&self) -> Option<Logins> {

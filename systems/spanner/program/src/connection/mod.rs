@@ -179,7 +179,7 @@ fn connect(
     }
     let own = [("user", &startup.user), ("database", &startup.database)];
     parameters.splice(..0, own.map(|(name, value)| (name.into(), value.clone())));
-    let isolation = flags.default_transaction_isolation.clone();
+    let isolation = flags.default_transaction_isolation().into();
     parameters.insert(0, ("synod.default.default_transaction_isolation".into(), isolation));
     parameters.push(("synod.process_id".into(), number.to_string()));
     parameters.push(("synod.client_address".into(), client.to_string()));

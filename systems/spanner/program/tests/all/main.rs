@@ -15,6 +15,7 @@ mod logins;
 mod messages;
 mod notifications;
 mod operators;
+mod preset;
 mod restores;
 mod stored;
 mod waits;

@@ -1,0 +1,62 @@
+//! A cluster that is founded with PostgreSQL's defaults keeps them, and no other gets them.
+
+use testkit::{Running, free_ports};
+
+use crate::client::{Client, gauge};
+use crate::{PROGRAM, cluster, expect_output};
+
+const LEVEL: &str = "SELECT replace(current_setting('transaction_isolation'), ' ', '-')";
+
+fn lacks_data_limit(port: u16) -> bool {
+    gauge(port, "max_data_bytes") > 1 << 50
+}
+
+#[test]
+fn the_defaults_stay_with_the_data_and_pass_to_a_new_member() {
+    let founder = cluster(1, &["--postgres"]);
+    assert_eq!(Client::new(&founder.endpoint(0)).rows(LEVEL), "read-committed");
+    assert!(lacks_data_limit(founder.base_port()));
+
+    let folder = tempfile::tempdir().unwrap();
+    let port = free_ports(1);
+    let data = folder.path().display();
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let join = format!("--join={}", founder.peer_endpoint(0));
+    // The second start asks nobody, and the third overrides one default.
+    for (flag, level) in [
+        (join.as_str(), "read-committed"),
+        ("--max-clients=9", "read-committed"),
+        ("--default-transaction-isolation=serializable", "serializable"),
+    ] {
+        let arguments = format!("serve --with-parent {listen} --data={data} {flag}");
+        let arguments = Vec::from_iter(arguments.split(' ').map(String::from));
+        let mut node = Running::spawn(PROGRAM, &arguments);
+        node.wait_for("ready to serve");
+        assert_eq!(Client::new(&format!("127.0.0.1:{port}")).rows(LEVEL), level, "{flag}");
+        assert!(lacks_data_limit(port));
+        node.stop();
+    }
+}
+
+#[test]
+fn a_serializable_cluster_refuses_the_switch() {
+    const REFUSAL: &str = "was founded without --postgres";
+    let mut founder = cluster(1, &[]);
+    assert_eq!(Client::new(&founder.endpoint(0)).rows(LEVEL), "serializable");
+    assert!(!lacks_data_limit(founder.base_port()));
+
+    let folder = tempfile::tempdir().unwrap();
+    let port = free_ports(1);
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let join = format!("--join={}", founder.peer_endpoint(0));
+    let empty = format!("--data={}", folder.path().display());
+    expect_output(&["serve", "--postgres", &listen, &join, &empty], false, REFUSAL);
+    assert_eq!(gauge(founder.base_port(), "members"), 1);
+
+    founder.stop();
+    let own = format!("--data={}", founder.node_data(0).display());
+    expect_output(&["serve", "--postgres", &listen, &own], false, REFUSAL);
+    let all = format!("--data={}", founder.data().display());
+    let base = format!("--base-port={port}");
+    expect_output(&["up", "--postgres", "--nodes=1", &base, &all], false, REFUSAL);
+}
