@@ -1,8 +1,8 @@
 //! Lengthens the timeouts of a node whose elections fail, until they end on a slow disk too.
 //!
 //! A vote needs a sync. If that takes longer than the election timeout, each candidate has begun
-//! the next term when its votes arrive. So every term without a leader doubles the timeout. Only a
-//! node that reaches a quorum begins a term, so a partition lengthens nothing.
+//! the next term when its votes arrive. So every term without a leader doubles the timeout. With
+//! pre-vote, only a node that reaches a quorum begins a term, so a partition lengthens nothing.
 //!
 //! A follower returns to the usual timeout, and so detects a crash as quickly as before. A leader
 //! keeps its longer one until its quorum, which was slow to vote, has answered in time for a while.

@@ -38,7 +38,8 @@
 //!   snapshot instead, and cannot lead until it has that. A node must also catch up before it leads
 //!   if it lacks more commands than an acceptor can report in one message.
 //! - A preempted leader does not send out the next scout at once, but after a random timeout
-//!   without a leader. That keeps two leaders from preempting each other forever.
+//!   without a leader. That keeps two leaders from preempting each other forever. The timeout
+//!   doubles with each ballot that has no leader, so a scout also succeeds on a slow disk.
 //! - A leader can ask another node to take over. That node sends out a scout at once, without the
 //!   timeout.
 //!
@@ -74,6 +75,8 @@ use model::{NodeId, NodeSet, Out, Process, Value};
 pub use mutant::Mutant;
 pub use protocols_consensus::paxos::Ballot;
 use scout::Scout;
+
+use crate::backoff::Backoff;
 
 /// The number of undecided commands above which a leader ignores proposals: those of eight nodes,
 /// because a node has at most 16,384 requests waiting.
@@ -167,6 +170,7 @@ pub struct MultiPaxos<V> {
     role: Role<V>,
     /// The discarded commands, if this node keeps them in place of a layer above.
     archive: Option<Archive<V>>,
+    backoff: Backoff,
 }
 
 /// The part that a node plays in its ballot.
@@ -368,6 +372,7 @@ impl<V: Value> MultiPaxos<V> {
             decided: 0,
             role: Role::Follower { leader: None },
             archive: None,
+            backoff: Backoff::default(),
         }
     }
 
@@ -431,7 +436,7 @@ impl<V: Value> MultiPaxos<V> {
     }
 
     fn set_scout_timer(&self, out: &mut Out<Self>) {
-        out.set(Timer::Scout, self.setup.scout_timeout.clone());
+        out.set(Timer::Scout, self.backoff.election_timeout(&self.setup.scout_timeout));
     }
 
     /// Enters a higher ballot. A leader of a lower one is preempted.
@@ -440,6 +445,7 @@ impl<V: Value> MultiPaxos<V> {
             out.cancel(Timer::Heartbeat);
             self.set_scout_timer(out);
         }
+        self.backoff.note_term();
         self.ballot = ballot;
         self.role = Role::Follower { leader: None };
         // Durable messages of this step wait for the record.
@@ -467,6 +473,7 @@ impl<V: Value> MultiPaxos<V> {
             self.role = Role::Follower { leader };
             self.report_leader(leader, out);
         }
+        self.backoff.note_leader();
         self.set_scout_timer(out);
     }
 
@@ -514,7 +521,8 @@ impl<V: Value> MultiPaxos<V> {
     }
 }
 
-// Equality and hash ignore the setup, which is the same in all states of a run.
+// Equality and hash ignore the setup, which is the same in all states of a run, and `backoff`,
+// which only lengthens waits.
 
 impl<V: Value> PartialEq for MultiPaxos<V> {
     fn eq(&self, other: &Self) -> bool {

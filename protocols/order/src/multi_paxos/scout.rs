@@ -111,6 +111,7 @@ impl<V: Value> MultiPaxos<V> {
             self.role = Role::Follower { leader: None };
             return;
         }
+        self.backoff.note_leader();
         self.role = Role::Leader(Leader::new(self.decided, adopted));
         self.report_leader(Some(self.me()), out);
         if self.is_mutant(Mutant::LeaveGaps) {

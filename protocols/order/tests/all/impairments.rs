@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use model::order::{Indication, Request};
 use model::{Choices, Effect, Moment, NodeId, NodeSet, Out, Process, Random};
+use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Raft};
 use protocols_order::zab::{self, Zab};
 
@@ -33,6 +34,13 @@ impl Ordering for Raft<u64> {
 impl Ordering for Zab<u64> {
     fn served(me: NodeId) -> Self {
         Zab::new(zab::Setup::served(me, NodeSet::first(3), |it| *it as usize, ELECTION_TIMEOUT))
+    }
+}
+
+impl Ordering for MultiPaxos<u64> {
+    fn served(me: NodeId) -> Self {
+        let usual = multi_paxos::Setup::new(me, 3);
+        MultiPaxos::new(multi_paxos::Setup { scout_timeout: ELECTION_TIMEOUT, ..usual })
     }
 }
 
@@ -208,6 +216,12 @@ fn raft_commits_with_a_slow_disk_in_its_only_quorum() {
 fn zab_commits_with_a_slow_disk_in_its_only_quorum() {
     a_quorum_with_a_slow_disk_commits::<Zab<u64>>();
     a_leader_stays_when_the_disk_of_its_only_follower_becomes_slow::<Zab<u64>>();
+}
+
+#[test]
+fn multi_paxos_commits_with_a_slow_disk_in_its_only_quorum() {
+    a_quorum_with_a_slow_disk_commits::<MultiPaxos<u64>>();
+    a_leader_stays_when_the_disk_of_its_only_follower_becomes_slow::<MultiPaxos<u64>>();
 }
 
 #[test]
