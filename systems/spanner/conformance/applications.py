@@ -81,6 +81,34 @@ def install_gitea(directory: Path) -> None:
     run("micromamba", "create", *options, *target)
 
 
+def install_synapse(directory: Path) -> None:
+    run(sys.executable, "-m", "venv", directory)
+    pip = [directory / "bin/pip", "--quiet", "--disable-pip-version-check"]
+    run(*pip, "install", "-r", directory / "requirements.txt")
+
+
+def install_keycloak(directory: Path) -> None:
+    artifact = (directory / "artifact.txt").read_text().strip()
+    goal = ["dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={directory}"]
+    run("mvn", "--batch-mode", "--quiet", *goal)
+    (archive,) = directory.glob("*.tar.gz")
+    server = directory / "server"
+    shutil.rmtree(server, ignore_errors=True)
+    server.mkdir()
+    run("tar", "--strip-components=1", "-xf", archive, "-C", server)
+    archive.unlink()
+    run(server / "bin/kc.sh", "build", "--db=postgres")
+
+
+def unpack_debian(directory: Path) -> None:
+    """Unpacks packages that would start servers if they were installed."""
+    names = (directory / "packages.txt").read_text().split()
+    subprocess.run(["apt-get", "-qq", "download", *names], check=True, cwd=directory)
+    for package in directory.glob("*.deb"):
+        run("dpkg-deb", "--extract", package, directory)
+        package.unlink()
+
+
 def python(installed: Path, work: Path, arguments: list[str]) -> list[str | Path]:
     interpreter = installed.parent / "python/bin/python"
     cache = f"pycache_prefix={installed.parent / 'python/bytecode'}"
@@ -115,6 +143,9 @@ PYTHON = Toolchain("python", "requirements.txt", install_python, python)
 JAVA = Toolchain("java", "java/pom.xml", install_java, java)
 NODE = Toolchain("node", "node/package.json", install_node, node)
 GITEA = Toolchain("gitea", "gitea/packages.txt", install_gitea, python)
+SYNAPSE = Toolchain("synapse", "synapse/requirements.txt", install_synapse, python)
+KEYCLOAK = Toolchain("keycloak", "keycloak/artifact.txt", install_keycloak, python)
+DEBIAN = Toolchain("debian", "packages.txt", unpack_debian, python)
 
 APPLICATIONS = {
     "pg_dump-tables": (PYTHON, "postgres/with_pg_dump.py tables.sql"),
@@ -131,7 +162,12 @@ APPLICATIONS = {
     "typeorm": (NODE, "with-typeorm.mjs"),
     "drizzle": (NODE, "with-drizzle.mjs"),
     "pg-boss": (NODE, "with-pg-boss.mjs"),
+    "postgraphile": (NODE, "with-postgraphile.mjs"),
     "gitea": (GITEA, "gitea/with_gitea.py"),
+    "synapse": (SYNAPSE, "with_synapse.py"),
+    "keycloak": (KEYCLOAK, "with_keycloak.py"),
+    "mediawiki": (DEBIAN, "with_mediawiki.py"),
+    "postgres_exporter": (DEBIAN, "with_exporter.py"),
 }
 NEED_PEER = ["pg_dump-tables", "pg_dump", "psql-tables", "psql", "django-tests"]
 
@@ -233,7 +269,7 @@ def main() -> bool:
     if unknown := set(names) - set(APPLICATIONS):
         parser.error(f"no such application: {', '.join(sorted(unknown))}")
     if options.install:
-        # Gitea's users are a program in Python.
+        # The users of a server are a program in Python.
         for toolchain in dict.fromkeys([PYTHON, *(APPLICATIONS[name][0] for name in names)]):
             install(toolchain, options.kept)
         return True

@@ -91,7 +91,7 @@ pub fn run(program: &Path, options: &SuiteOptions) -> Result<()> {
             let peer = Postgres::start(&postgres::program("postgres")?)?;
             let cluster = Cluster::start(program, |node| {
                 if *name == APPLICATIONS {
-                    node.args(["--default-transaction-isolation", "read committed"]);
+                    node.arg("--postgres");
                 }
             })?;
             part([cluster.ports[0], peer.port], &options.run)?;
