@@ -1,15 +1,19 @@
 //! ANALYZE and VACUUM.
 
+use bytes::Bytes;
+use spanner_keys::Lock;
 use spanner_syntax::ast::Name;
-use spanner_values::{Result, code};
+use spanner_values::stored::{encode_row, locate_columns};
+use spanner_values::{Result, Value, code};
 
 use super::SessionState;
-use crate::catalog::layout;
+use crate::catalog::{Table, index_prefix, layout};
 use crate::statistics::sample_table;
+use crate::store::{Access, Cursor, Isolation, Locked, PAGE_ROWS, prefix_span, refusal_error};
 
 impl SessionState {
     /// Runs the statement with this command tag. Old versions are collected without VACUUM, so only
-    /// ANALYZE has work to do. Without names, it covers all tables.
+    /// FULL and ANALYZE have work to do. Without names, it covers all tables.
     pub async fn maintain(&mut self, tag: &str, names: &[Name]) -> Result<String> {
         let visible = self.namespace();
         let catalog = &visible.catalog;
@@ -25,20 +29,90 @@ impl SessionState {
         if names.is_empty() {
             tables.extend(visible.tables().cloned());
         }
+        let command = tag.split(' ').next().unwrap_or(tag);
+        if tag.contains("FULL") {
+            for table in &tables {
+                match visible.check_owner(&table.properties, "table", &table.name) {
+                    Ok(()) => Box::pin(self.erase_dropped_columns(table.oid)).await?,
+                    Err(error) => self.warn_of_skipped(table, &error.message),
+                }
+            }
+        }
         if !tag.ends_with("ANALYZE") {
-            return Ok(tag.into());
+            return Ok(command.into());
         }
         let database = self.database.clone();
         for table in tables.iter().filter(|it| !it.is_partitioned()) {
             let scan = sample_table(&*database.map, self.transaction.id.session, table);
             match self.transaction.race(Box::pin(scan)).await? {
                 Ok(sampled) => database.statistics.record(table.oid, sampled, database.map.now()),
-                Err(error) => {
-                    let message = format!("skipping \"{}\": {}", table.name, error.message);
-                    self.warn(code::WARNING, message);
-                }
+                Err(error) => self.warn_of_skipped(table, &error.message),
             }
         }
-        Ok(tag.split(' ').next().unwrap_or(tag).into())
+        Ok(command.into())
     }
+
+    /// Removes the values of dropped columns, with one transaction for each page of rows. It waits
+    /// for no lock, because the session's own transaction may have that.
+    async fn erase_dropped_columns(&mut self, oid: u32) -> Result<()> {
+        // A drop that has not committed may be rolled back.
+        let Ok(table) = self.transaction.committed_catalog().table(oid).cloned() else {
+            return Ok(());
+        };
+        if table.columns.iter().all(|it| !it.is_dropped) {
+            return Ok(());
+        }
+        let mut busy = 0;
+        let mut cursor = [Cursor::scan(prefix_span(&index_prefix(oid, 0)), false, None)];
+        while !cursor[0].is_done() {
+            let mut batch = self.transaction.helper();
+            batch.set_isolation(Isolation::ReadCommitted);
+            let page = batch.fetch(&mut cursor, PAGE_ROWS, Access::Latest).await?.remove(0);
+            let mut keys = Vec::new();
+            for (key, row) in &page {
+                if without_dropped_values(&table, row)?.is_some() {
+                    keys.push(key.clone());
+                }
+            }
+            let outcomes = batch.lock_all(&keys, Access::Tried(Lock::Exclusive)).await?;
+            for (key, outcome) in keys.into_iter().zip(outcomes) {
+                match outcome {
+                    Locked::Busy => busy += 1,
+                    Locked::Found(None) => {}
+                    Locked::Found(Some(row)) => {
+                        if let Some(row) = without_dropped_values(&table, &row)? {
+                            batch.buffer.write(key, Some(row), false)?;
+                        }
+                    }
+                }
+            }
+            batch.commit().await?.map_err(refusal_error)?;
+            self.tick(page.len()).await?;
+        }
+        if busy > 0 {
+            let name = &table.name;
+            self.warn(code::WARNING, format!("skipping {busy} locked rows of \"{name}\""));
+        }
+        Ok(())
+    }
+
+    fn warn_of_skipped(&mut self, table: &Table, reason: &str) {
+        self.warn(code::WARNING, format!("skipping \"{}\": {reason}", table.name));
+    }
+}
+
+/// Returns a stored row with NULL in its dropped columns, unless it has that already. The values
+/// after the table's columns stay: another transaction may be adding a column.
+fn without_dropped_values(table: &Table, row: &[u8]) -> Result<Option<Bytes>> {
+    let only_null = encode_row(&[Value::Null]);
+    let null = &only_null[encode_row(&[]).len()..];
+    let mut offsets = vec![0; table.columns.len() + 1];
+    locate_columns(row, &mut offsets)?;
+    let mut erased = row[..offsets[0]].to_vec();
+    for (column, bounds) in table.columns.iter().zip(offsets.windows(2)) {
+        let value = &row[bounds[0]..bounds[1]];
+        erased.extend(if column.is_dropped && !value.is_empty() { null } else { value });
+    }
+    erased.extend(&row[offsets[table.columns.len()]..]);
+    Ok((erased != row).then(|| erased.into()))
 }

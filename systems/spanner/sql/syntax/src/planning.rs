@@ -6,24 +6,30 @@ use crate::ast::{ExplainOptions, Markup, Name, Statement};
 use crate::parser::Parser;
 
 impl Parser<'_> {
-    /// Parses the rest of VACUUM or ANALYZE. A VACUUM that analyzes gets the tag `VACUUM ANALYZE`.
+    /// Parses the rest of VACUUM or ANALYZE. The tag of a VACUUM ends with `FULL`, `ANALYZE` or
+    /// both, if it has those options.
     pub fn maintenance(&mut self, tag: &'static str) -> Result<Statement> {
         let mut analyzes = false;
+        let mut is_full = false;
         for (name, value) in self.options(&["full", "freeze", "verbose", "analyze", "analyse"])? {
             match name.as_str() {
                 "analyze" | "analyse" => analyzes = is_on(&name, value)?,
+                "full" => is_full = is_on(&name, value)?,
                 // No statement has dead rows to clean up, or a lock to wait for.
-                "full" | "freeze" | "skip_locked" => drop(is_on(&name, value)?),
+                "freeze" | "skip_locked" => drop(is_on(&name, value)?),
                 "verbose" if !is_on(&name, value)? => {}
                 _ => return Err(self.refuse(&format!("the option {name} of {tag}"))),
             }
         }
         let names =
             if self.is_identifier() { self.list(Self::maintained_table)? } else { Vec::new() };
-        Ok(Statement::Maintain(
-            if analyzes && tag == "VACUUM" { "VACUUM ANALYZE" } else { tag },
-            names,
-        ))
+        let tag = match (tag, is_full, analyzes) {
+            ("VACUUM", true, true) => "VACUUM FULL ANALYZE",
+            ("VACUUM", true, false) => "VACUUM FULL",
+            ("VACUUM", false, true) => "VACUUM ANALYZE",
+            _ => tag,
+        };
+        Ok(Statement::Maintain(tag, names))
     }
 
     pub fn explain(&mut self) -> Result<Statement> {

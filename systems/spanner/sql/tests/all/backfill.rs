@@ -158,3 +158,30 @@ fn a_sorted_build_has_every_entry_and_finds_duplicates() {
     assert_eq!(run(session, "delete from t where n = 4"), "DELETE 30");
     assert_eq!(run(session, "select count(*) from t where s > ''"), "270");
 }
+
+#[test]
+fn vacuum_full_frees_the_room_of_a_dropped_column_and_changes_no_row() {
+    let (mut session, mut other) = two_sessions();
+    let size = |session: &mut Session| -> usize {
+        run(session, "select pg_table_size('t')").parse().unwrap()
+    };
+    let small = size(&mut session);
+    run(&mut session, "alter table t add large text, add last int");
+    for first in (0..600).step_by(20) {
+        let values = "large = repeat('x', 500), last = k";
+        run(
+            &mut session,
+            &format!("update t set {values} where k between {first} and {first} + 19"),
+        );
+    }
+    run(&mut session, "begin; alter table t drop large; vacuum full t; rollback");
+    assert_eq!(run(&mut session, "select sum(length(large)) from t"), "300000");
+
+    run(&mut session, "alter table t drop large");
+    run(&mut session, "vacuum t");
+    assert!(size(&mut session) > 300_000);
+    assert_eq!(run(&mut other, "vacuum (full, analyze) t"), "VACUUM");
+    assert!(size(&mut session) < 2 * small);
+    let rows = "select count(*) from t where last = k and v = k % 599";
+    assert_eq!(run(&mut session, rows), "600");
+}

@@ -190,7 +190,7 @@ impl Context {
             Statement::Define(tag, it) if matches!(**it, Definition::Alone(_)) => {
                 fail!(ACTIVE_TRANSACTION, "{tag} cannot be executed from a function")
             }
-            Statement::Maintain("VACUUM", _) => {
+            Statement::Maintain("VACUUM" | "VACUUM FULL", _) => {
                 fail!(ACTIVE_TRANSACTION, "VACUUM cannot be executed from a function")
             }
             Statement::Define(..) if !self.is_read_only => {
