@@ -284,6 +284,8 @@ impl Context {
         if is_worthwhile && self.transaction.may_rely_on_key_locks().await? {
             let found = self.share_parents(keys, is_primary).await?;
             if found.iter().all(Option::is_some) {
+                // A read without locks does not notice that an earlier read is outdated.
+                Box::pin(self.transaction.confirm_kept_locks()).await?;
                 return Ok(found);
             }
         }

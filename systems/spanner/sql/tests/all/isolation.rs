@@ -57,6 +57,15 @@ fn another_node_reads_a_deferred_key_and_checks_it_at_the_commit() {
 }
 
 #[test]
+fn a_serializable_child_finds_no_parent_once_it_has_lost_its_locks() {
+    let (map, mut a, _) = on_two_nodes(Arc::new(RowLocks::default()));
+    run(&mut a, "create table child (k int references t)");
+    run(&mut a, "begin; select from t where k = 2 for update");
+    map.has_lost_locks.store(true, SeqCst);
+    assert_eq!(run(&mut a, "insert into child values (1)"), "ERROR:  40001");
+}
+
+#[test]
 fn a_serializable_child_locks_its_parent_only_if_the_key_lock_would_not_do() {
     let (map, mut a, _) = on_two_nodes(Arc::new(RowLocks::default()));
     run(&mut a, "create table child (k int references t)");
