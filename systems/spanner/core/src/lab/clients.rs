@@ -212,7 +212,7 @@ impl RunClients<'_> {
         }
     }
 
-    /// Plans a change of a range while a job on its files runs.
+    /// Plans a change of a range, and rivals of its writers, while a job on its files runs.
     fn reshape(&mut self, keys: &Range<Key>, now: u64) {
         let Some(id) = self.unused.next() else { return };
         let mut random = Random::child(self.seed, &format!("reaction {id}"));
@@ -224,6 +224,13 @@ impl RunClients<'_> {
             _ => Action::Run(Script::draw_within(keys, &mut random)),
         };
         self.reactions.insert((now, id), (random.bits() as u16, action));
+        let running = self.running.keys().rev().map(|id| &self.history.transactions[id].script);
+        let writers = running.filter(|it| it.writes(0).keys().any(|key| keys.contains(key)));
+        for (writer, id) in writers.take(2).zip(self.unused.by_ref()) {
+            if let Some(rival) = writer.draw_rival(&mut random) {
+                self.reactions.insert((now, id), (random.bits() as u16, Action::Run(rival)));
+            }
+        }
     }
 
     fn draw_member(&self, random: &mut Random) -> NodeId {

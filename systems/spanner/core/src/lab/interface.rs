@@ -135,6 +135,8 @@ pub enum Record {
     Emptied(Option<Members>),
     /// A file was written, or removed.
     File(String, Option<Bytes>),
+    /// The records of the member that follow replace all its earlier ones.
+    Checkpoint,
 }
 
 impl Display for Request {
@@ -208,6 +210,7 @@ impl Display for Record {
             Record::Node(record) => record.fmt(f),
             Record::File(name, Some(_)) => write!(f, "write {name}"),
             Record::File(name, None) => write!(f, "remove {name}"),
+            Record::Checkpoint => f.write_str("checkpoint"),
             Record::Emptied(None) => f.write_str("empty disk"),
             Record::Emptied(Some(members)) => write!(f, "empty disk of member {}", members.end - 1),
         }

@@ -6,7 +6,7 @@
 //! Meanwhile ranges split, merge and move, and an operator adds members, removes them and loses
 //! their disks. Besides the simulator's faults, single kinds of messages are lost, delayed and
 //! repeated (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node
-//! learns when its syncs are slow (`pace.rs`).
+//! learns when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -124,6 +124,7 @@ impl Family<Server> for Databases {
                 Action::Disturb(Disturbance::draw(random))
             }
             47..51 => Action::Run(Script::draw_load(random)),
+            51..59 => Action::Run(Script::draw_inserts(random)),
             27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),
             _ => Action::Run(Script::draw(random)),
         };

@@ -213,6 +213,24 @@ impl Script {
         }
     }
 
+    /// Draws a transaction that inserts some keys without reading them, or that frees them again.
+    pub fn draw_inserts(random: &mut Random) -> Script {
+        let change = if random.chance(1, 2) { Change::Insert } else { Change::Delete };
+        let step = 1 + random.below(4) as usize;
+        let changes = draw_keys(REGISTERS, random).step_by(step).take(4).map(change).collect();
+        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes)
+    }
+
+    /// Draws a transaction that writes one of the keys of this one, if there are any. It also
+    /// writes a far key, so that it often has two phases.
+    pub fn draw_rival(&self, random: &mut Random) -> Option<Script> {
+        let keys = Vec::from_iter(self.writes(0).into_keys());
+        let shared = *keys.get(random.below(keys.len().max(1) as u64) as usize)?;
+        let far = random.below(KEYS.into()) as Key;
+        let changes = vec![Change::Put(shared), Change::Put(far)];
+        Some(Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes))
+    }
+
     /// Draws a transaction that removes a key. A few set many keys instead.
     pub fn draw_removal(random: &mut Random) -> Script {
         if random.chance(1, 5) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
-use served::{Connection, Input, Output, Peers};
+use served::{Connection, Input, Output, Peers, Served};
 use simulator::timed::MILLIS;
 use spanner_keys::Timestamp;
 
@@ -18,6 +18,10 @@ use super::pace::Pace;
 use super::script::{Id, Outcome, keys_of};
 use super::session::Session;
 use crate::{Counts, Node, RangeId};
+
+/// The steps with records after which a running node writes a checkpoint. The simulator does that
+/// only at a crash, so no record of the same start would follow one.
+const SAVES_PER_CHECKPOINT: u64 = 61;
 
 /// A simulated computer, which runs at most one member at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -53,6 +57,8 @@ pub struct Server {
     pub(super) flushed: Counts,
     /// The leaderships of which it has told the clients.
     reigns: BTreeMap<RangeId, Reign>,
+    /// The steps in which its node has saved records since the last checkpoint.
+    saves: u64,
 }
 
 impl Server {
@@ -77,6 +83,7 @@ impl Server {
             audit: Audit::default(),
             flushed: Counts::default(),
             reigns: BTreeMap::new(),
+            saves: 0,
         }
     }
 
@@ -156,6 +163,7 @@ impl Server {
             }
         }
         if has_saved {
+            self.saves += 1;
             self.time_sync(out);
         }
         outputs
@@ -208,6 +216,17 @@ impl Server {
         out.send_durable(self.deployment.address, Message::Synced(id));
     }
 
+    /// Replaces the log of the node by a checkpoint, if one is due.
+    fn checkpoint(&mut self, out: &mut Out<Self>) {
+        if self.saves < SAVES_PER_CHECKPOINT || self.is_resting {
+            return;
+        }
+        let Some(records) = self.running().and_then(Served::checkpoint) else { return };
+        out.save(Record::Checkpoint);
+        records.for_each(|record| out.save(Record::Node(record)));
+        self.saves = 0;
+    }
+
     fn runs(&self, member: NodeId) -> bool {
         self.running().is_some_and(|node| node.member.id() == member)
     }
@@ -229,6 +248,10 @@ impl Process for Server {
                 self.drive.empty();
             }
             Record::File(name, content) => self.drive.recover(name, content),
+            Record::Checkpoint => {
+                let joiner = self.joined.as_ref().map(|members| self.deployment.joiner(members));
+                self.node = joiner.or_else(|| self.deployment.founder());
+            }
         }
     }
 
@@ -306,6 +329,7 @@ impl Process for Server {
     fn flush(&mut self, out: &mut Out<Self>) {
         self.flushed = self.node.as_ref().map(Node::counts).unwrap_or_default();
         self.with_node(out, Node::flush);
+        self.checkpoint(out);
         self.begin_jobs(out);
     }
 }
