@@ -26,8 +26,8 @@ pub(super) struct Link {
 pub(super) type StalledLinks = BTreeMap<Link, Ticks>;
 
 impl Master {
-    /// Notes a report. It counts for as long as a write may take, because no bytes test the link
-    /// once its node is left out.
+    /// Notes a report. It counts for as long as a write may take. Its sender repeats it until the
+    /// link carries bytes again.
     pub(super) fn note_stalled_link(&mut self, link: Link, cx: &Context<'_>) {
         if self.stalled_links.len() < MAX_LINKS || self.stalled_links.contains_key(&link) {
             self.stalled_links.insert(link, cx.now + cx.settings.patience);

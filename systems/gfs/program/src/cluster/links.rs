@@ -3,7 +3,8 @@
 //! A node opens one to the port for peers of each node that it has bytes for, with the same TLS.
 //! Its question is [`GREETING`], the cluster, the sender and the receiver. Each frame then has the
 //! size of its head, the size of its bytes and the CRC-32C of both, as four bytes each in
-//! little-endian order. The head is the attempt and the purpose. An empty frame tests the link.
+//! little-endian order. The head is the attempt and the purpose. A frame without a head tests the
+//! link, and its bytes are ignored.
 
 use std::collections::HashMap;
 use std::io::{self, ErrorKind, Read, Write};
@@ -46,6 +47,11 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// outage makes only one time out. A write is repeated after 10 s.
 const STALL_WINDOW: Duration = Duration::from_secs(30);
 
+/// The size and the number of the frames that test a stalled link. Together they are twice the
+/// largest buffer that Linux gives a socket by default, so most of them must have arrived.
+const TEST_FRAME_BYTES: usize = 1 << 20;
+const TEST_FRAMES: usize = 8;
+
 /// The time between two empty frames. A write is the only way to learn that a node has restarted.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -76,6 +82,8 @@ struct Link {
     channel: Option<Box<dyn Channel>>,
     /// The moment at which a connection has last timed out.
     timed_out: Option<Instant>,
+    /// Whether it has been reported. It then gets no bytes of files, and must test itself.
+    is_stalled: bool,
 }
 
 impl Links {
@@ -115,6 +123,7 @@ impl Links {
                 urls: urls.clone(),
                 channel: None,
                 timed_out: None,
+                is_stalled: false,
             };
             thread::spawn(move || link.run(&queue));
             sender
@@ -147,9 +156,10 @@ impl Link {
     fn run(mut self, queue: &Receiver<Piece>) {
         let mut probes = 0;
         loop {
-            let next = match self.channel {
-                Some(_) => queue.recv_timeout(PROBE_INTERVAL),
-                None => queue.recv().map_err(RecvTimeoutError::from),
+            let next = if self.channel.is_some() || self.is_stalled {
+                queue.recv_timeout(PROBE_INTERVAL)
+            } else {
+                queue.recv().map_err(RecvTimeoutError::from)
             };
             match next {
                 Ok(bulk) if self.write(Some(&bulk)) => probes = 0,
@@ -159,6 +169,7 @@ impl Link {
                         queue.try_iter().for_each(drop);
                     }
                 }
+                Err(RecvTimeoutError::Timeout) if self.is_stalled => self.test_stalled(),
                 Err(RecvTimeoutError::Timeout) if probes < MAX_PROBES && self.write(None) => {
                     probes += 1
                 }
@@ -173,19 +184,36 @@ impl Link {
         let Some(channel) = &mut self.channel else { return false };
         let Err(error) = write_frame(channel, bulk) else { return true };
         self.channel = None;
-        if !matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock) {
-            return false;
+        if is_timeout(&error) {
+            let earlier = self.timed_out.replace(Instant::now());
+            if earlier.is_some_and(|at| at.elapsed() < STALL_WINDOW) {
+                self.report_stall();
+            }
         }
-        let earlier = self.timed_out.replace(Instant::now());
-        if earlier.is_some_and(|at| at.elapsed() < STALL_WINDOW) {
-            let to = self.to;
+        false
+    }
+
+    /// Repeats the report unless the link carries bytes again, or the other node is gone. Without
+    /// that, the report would expire, and the writes of clients would test the link.
+    fn test_stalled(&mut self) {
+        self.channel = None;
+        let outcome = self.connect().map(|mut channel| write_test_frames(&mut channel));
+        match outcome {
+            Some(Err(error)) if is_timeout(&error) => self.report_stall(),
+            _ => self.is_stalled = false,
+        }
+    }
+
+    fn report_stall(&mut self) {
+        let to = self.to;
+        if !self.is_stalled {
             tracing::warn!(
                 event = "link",
                 "bytes of files do not reach {to}: if it runs, check the MTU"
             );
-            report(&self.node, &Call::LinkStalled(to));
         }
-        false
+        self.is_stalled = true;
+        report(&self.node, &Call::LinkStalled(to));
     }
 
     fn connect(&self) -> Option<Box<dyn Channel>> {
@@ -199,6 +227,10 @@ impl Link {
     }
 }
 
+fn is_timeout(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
+}
+
 fn write_frame(channel: &mut impl Write, bulk: Option<&Piece>) -> io::Result<()> {
     // A node that knows no traces ignores the `traceparent` at the end of the head.
     let head = bulk.map(|(bulk, context)| {
@@ -210,10 +242,18 @@ fn write_frame(channel: &mut impl Write, bulk: Option<&Piece>) -> io::Result<()>
         head.transpose().map_err(io::Error::other)?.unwrap_or_default(),
         bulk.map(|it| &it.0.data[..]),
     );
-    let data = data.unwrap_or_default();
-    let checksum = crc32c::crc32c_append(crc32c::crc32c(&head), data);
+    write_parts(channel, &head, data.unwrap_or_default())
+}
+
+fn write_test_frames(channel: &mut impl Write) -> io::Result<()> {
+    let padding = vec![0; TEST_FRAME_BYTES];
+    (0..TEST_FRAMES).try_for_each(|_| write_parts(channel, &[], &padding))
+}
+
+fn write_parts(channel: &mut impl Write, head: &[u8], data: &[u8]) -> io::Result<()> {
+    let checksum = crc32c::crc32c_append(crc32c::crc32c(head), data);
     let sizes = [head.len() as u32, data.len() as u32, checksum].map(u32::to_le_bytes);
-    channel.write_all(&[sizes.as_flattened(), &head].concat())?;
+    channel.write_all(&[sizes.as_flattened(), head].concat())?;
     channel.write_all(data)?;
     channel.flush()
 }
@@ -245,6 +285,17 @@ mod tests {
     use gfs::message::Attempt;
 
     use super::*;
+
+    #[test]
+    fn the_frames_that_test_a_link_are_ignored() {
+        let mut frames = Vec::new();
+        write_test_frames(&mut frames).unwrap();
+        let mut rest = &frames[..];
+        for _ in 0..TEST_FRAMES {
+            assert_eq!(read_frame(&mut rest).unwrap(), None);
+        }
+        assert!(rest.is_empty());
+    }
 
     #[test]
     fn a_frame_with_any_flipped_bit_is_refused() {
