@@ -40,9 +40,15 @@ pub struct Table {
     /// Whether it was declared UNLOGGED. It is replicated like any other.
     #[serde(skip_serializing_if = "is_default")]
     pub is_unlogged: bool,
-    /// Whether only its owner, and roles that bypass row security, may use it.
+    /// Whether its policies apply.
     #[serde(skip_serializing_if = "is_default")]
     pub has_row_security: bool,
+    /// Whether they also apply to its owner.
+    #[serde(skip_serializing_if = "is_default")]
+    pub forces_row_security: bool,
+    /// They are in the order of their names.
+    #[serde(skip_serializing_if = "is_default")]
+    pub policies: Vec<super::policy::Policy>,
     #[serde(skip_serializing_if = "is_default")]
     pub on_commit: OnCommit,
     /// They are in the order of their names, in which they fire.

@@ -111,7 +111,7 @@ impl<'a> Planner<'a> {
             family: change.family,
             action: change.action,
             returning: change.returning,
-            view_checks: change.view_checks,
+            row_checks: change.row_checks,
             has_late_currval: change.has_late_currval,
         })
     }

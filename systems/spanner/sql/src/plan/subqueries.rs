@@ -16,7 +16,7 @@ use super::items::{Input, Item, Planned, own_path};
 use super::order::{Goal, LOOKUP_COST};
 use super::{HashSide, Plan, Planner, Search, SemiJoin, Subquery};
 use crate::logical::predicates::{
-    has_row_subquery, has_subquery, is_volatile, is_within, may_fail,
+    has_row_subquery, has_subquery, is_volatile, is_within, may_fail, policy_count,
 };
 use crate::logical::{self, CommonQuery, JoinTree, SortKey, Source, SubqueryKind};
 
@@ -138,7 +138,7 @@ impl Planner<'_> {
             let is_for_rows = has_row_subquery(predicate) || is_cheaper_by_search(predicate);
             is_for_rows && !predicate.columns().is_empty() && !is_sought(predicate)
         };
-        predicates.extract_if(.., is_late).collect()
+        predicates.extract_if(policy_count(predicates).., is_late).collect()
     }
 
     /// Tests predicates on the rows of a plan, as semi-joins where they can be.
@@ -197,11 +197,13 @@ impl Planner<'_> {
     ) -> Option<HashSide> {
         let is_fixed = |expr: &Expr| Constancy::given(&[], &self.subqueries).holds_for_expr(expr);
         pairs.retain(|(key, value)| is_fixed(key) && !has_subquery(key) && !has_subquery(value));
-        if pairs.is_empty() {
+        let (policies, others) = item.predicates.split_at(policy_count(&item.predicates));
+        if pairs.is_empty() || !policies.iter().all(is_fixed) {
             return None;
         }
         let (early, predicates): (Vec<Expr>, Vec<Expr>) =
-            item.predicates.iter().cloned().partition(|it| is_fixed(it) && !may_fail(it));
+            others.iter().cloned().partition(|it| is_fixed(it) && !may_fail(it));
+        let early = [policies, &early].concat();
         let rows = item.all_rows * item.estimator(&self.subqueries).joint_selectivity(&early);
         let (plan, cost) = match &item.input {
             Input::Table(table) => {

@@ -4,7 +4,7 @@
 //! Only one that runs the functions of users applies each row before it computes the next.
 
 use bytes::Bytes;
-use spanner_values::{Error, Expr, Result, Row, Value, fail};
+use spanner_values::{Error, Expr, Result, Row, Value};
 
 use super::conflict::Claims;
 use super::large_change::{Effects, may_repeat_rows};
@@ -86,7 +86,7 @@ impl Context {
         self.frame.budget.take_row(&new).map(|()| new)
     }
 
-    /// Checks the last change of a writer against its views, and computes RETURNING. `rest` follows
+    /// Checks the last change of a writer against its policies and views, and computes RETURNING. `rest` follows
     /// the row and its key.
     pub(super) async fn add_returned(
         &mut self,
@@ -94,10 +94,8 @@ impl Context {
         rest: &[Value],
         returned: &mut Vec<Row>,
     ) -> Result<()> {
-        for (view, predicates) in &change.view_checks {
-            if !Box::pin(self.passes(predicates, &writer.last_row().1)).await? {
-                fail!(CHECK_OPTION, "new row violates check option for view \"{view}\"");
-            }
+        if !change.row_checks.is_empty() {
+            Box::pin(self.check_row(&change.row_checks, &writer.last_row().1)).await?;
         }
         let exprs = &change.returning;
         if !exprs.is_empty() {
