@@ -6,59 +6,51 @@ use spanner_values::{Error, Expr, Result, error, fail};
 use super::Binder;
 use super::destination::Destination;
 use super::grouped_sets::has_set;
+use super::policies::Tested;
 use super::rules::without_user_types;
 use crate::catalog::{Table, privilege};
 use crate::logical::predicates::conjuncts;
 use crate::logical::{
-    Action, Arbiters, Change, Conflict, Field, IndexRule, Query, RowLock, Rules, is_implied,
-    no_arbiter,
+    Action, Arbiters, Change, Conflict, Field, IndexRule, Query, RowCheck, RowLock, Rules,
+    is_implied, no_arbiter,
 };
+
+/// The parts of a change that depend on its kind.
+struct Parts {
+    source: Query,
+    action: Action,
+    /// The columns of RETURNING.
+    fields: Vec<Field>,
+    row_checks: Vec<RowCheck>,
+    has_late_currval: bool,
+}
+
+impl Parts {
+    fn new(source: Query, action: Action, fields: Vec<Field>) -> Parts {
+        Parts { source, action, fields, row_checks: Vec::new(), has_late_currval: false }
+    }
+}
 
 impl Binder<'_> {
     pub fn change(&mut self, change: &ast::Change) -> Result<(Change<Query>, Vec<Field>)> {
-        let to = self.destination(&change.table, &needed_privileges(&change.kind))?;
+        let commands = needed_privileges(&change.kind);
+        let to = self.destination(&change.table, &commands)?;
         self.note_changed_name(&change.table);
         let name = change.alias.clone().unwrap_or(to.name().into());
         let alias = Alias { name, columns: Vec::new() };
         let rules = self.rules(&to.table)?;
         self.footprint.takes_locks = true;
         self.with(&change.with)?;
-        let mut has_late_currval = false;
-        let (source, action, fields) = match &change.kind {
-            ChangeKind::Insert(insert) => {
-                let (source, row) = self.insert((&to, &rules), insert)?;
-                let reads = self.sequence_calls.reads;
-                let conflict = insert
-                    .conflict
-                    .as_ref()
-                    .map(|it| self.within(|binder| binder.conflict((&to, &rules), &alias, it)));
-                let fields = self.within(|binder| {
-                    binder.add_destination(&to, &alias)?;
-                    binder.add_own_table_oid(&to, &alias);
-                    binder.returning(change)
-                })?;
-                has_late_currval = self.sequence_calls.reads > reads;
-                (source, Action::Insert(row, conflict.transpose()?), fields)
-            }
+        let target = (&to, &rules);
+        let mut parts = match &change.kind {
+            ChangeKind::Insert(insert) => self.insertion(target, &alias, change, insert)?,
             ChangeKind::Update(_, from, filter) | ChangeKind::Delete(from, filter) => {
-                // An UPDATE takes the stronger lock only for a row whose unique values it changes.
-                let lock = RowLock::waiting(match change.kind {
-                    ChangeKind::Update(..) => LockStrength::NoKeyUpdate,
-                    _ => LockStrength::Update,
-                });
-                self.within(|binder| {
-                    let mut items = vec![binder.read_destination(&to, &alias, Some(lock))?];
-                    items.extend(binder.tables(from)?);
-                    let predicates =
-                        [to.predicates.clone(), binder.filter(filter.as_ref(), "WHERE")?].concat();
-                    let (action, fields) = binder.update_or_delete((&to, &rules), change)?;
-                    Ok((binder.wide_rows(items, predicates), action, fields))
-                })?
+                self.within(|it| it.change_of_rows(target, &alias, change, from, filter.as_ref()))?
             }
             ChangeKind::Merge(merge) => {
                 let (source, action) =
-                    self.within(|it| it.merge_action((&to, &rules), &alias, merge))?;
-                (source, action, Vec::new())
+                    self.within(|it| it.merge_action(target, &alias, merge, &commands))?;
+                Parts::new(source, action, Vec::new())
             }
         };
         self.check_returning(&change.with)?;
@@ -67,17 +59,78 @@ impl Binder<'_> {
             self.note_triggers(&member.table);
         }
         rules.bounds.iter().for_each(|it| self.note_triggers(&it.parent));
+        if !matches!(parts.action, Action::Delete) {
+            parts.row_checks.extend(to.checks());
+        }
+        let Parts { source, action, fields, row_checks, has_late_currval } = parts;
         let bound = Change {
             rules: rules.into(),
             family,
             source,
-            view_checks: if let Action::Delete = action { Vec::new() } else { to.checks() },
+            row_checks,
             action,
             returning: fields.iter().map(|it| it.value.expr.clone()).collect(),
             has_late_currval,
             with: Vec::new(),
         };
         Ok((bound, fields))
+    }
+
+    fn insertion(
+        &mut self,
+        (to, rules): (&Destination, &Rules),
+        alias: &Alias,
+        change: &ast::Change,
+        insert: &ast::Insert,
+    ) -> Result<Parts> {
+        let (source, row) = self.insert((to, rules), insert)?;
+        let reads = self.sequence_calls.reads;
+        let written = insert.conflict.as_ref();
+        let conflict = written.map(|it| self.within(|own| own.conflict((to, rules), alias, it)));
+        let (fields, returns_columns) = self.within(|binder| {
+            binder.add_destination(to, alias)?;
+            binder.add_own_table_oid(to, alias);
+            Ok((binder.returning(change)?, binder.reads_destination(to)))
+        })?;
+        let has_late_currval = self.sequence_calls.reads > reads;
+        let has_target = written.is_some_and(|it| it.constraint.is_some() || !it.keys.is_empty());
+        let is_read = returns_columns || has_target;
+        let mut conflict = conflict.transpose()?;
+        let mut row_checks = Vec::new();
+        if let Some(conflict) = &mut conflict {
+            let commands = needed_privileges(&change.kind);
+            *conflict.checks = self.mixed_checks(to, &commands, is_read, is_read)?;
+        } else {
+            row_checks = self.policy_checks(to, privilege::INSERT, Tested::New, is_read)?;
+        }
+        let action = Action::Insert(row, conflict);
+        Ok(Parts { source, action, fields, row_checks, has_late_currval })
+    }
+
+    /// Binds an UPDATE or a DELETE.
+    fn change_of_rows(
+        &mut self,
+        (to, rules): (&Destination, &Rules),
+        alias: &Alias,
+        change: &ast::Change,
+        from: &[ast::From],
+        filter: Option<&Syntax>,
+    ) -> Result<Parts> {
+        // An UPDATE takes the stronger lock only for a row whose unique values it changes.
+        let (command, strength) = match change.kind {
+            ChangeKind::Update(..) => (privilege::UPDATE, LockStrength::NoKeyUpdate),
+            _ => (privilege::DELETE, LockStrength::Update),
+        };
+        let mut items = vec![self.read_destination(to, alias, Some(RowLock::waiting(strength)))?];
+        items.extend(self.tables(from)?);
+        let predicates = [to.predicates.clone(), self.filter(filter, "WHERE")?].concat();
+        let (action, fields) = self.update_or_delete((to, rules), change)?;
+        let is_read = self.finish_destination(to, &mut items[0], Some(command))?;
+        let mut parts = Parts::new(self.wide_rows(items, predicates), action, fields);
+        if command == privilege::UPDATE {
+            parts.row_checks = self.policy_checks(to, command, Tested::New, is_read)?;
+        }
+        Ok(parts)
     }
 
     fn returning(&mut self, change: &ast::Change) -> Result<Vec<Field>> {
@@ -245,14 +298,14 @@ impl Binder<'_> {
             );
         }
         if conflict.assignments.is_empty() {
-            return Ok(Conflict { arbiters, assignments: Vec::new(), filter: None });
+            return Ok(Conflict { arbiters, ..Conflict::default() });
         } else if alias.name == "excluded" {
             return Err(Error::unsupported("ON CONFLICT DO UPDATE of a table named excluded"));
         }
         self.add_destination(to, &Alias { name: "excluded".into(), columns: Vec::new() })?;
         let assignments = self.assignments((to, rules), &conflict.assignments)?;
         let filter = Expr::all_of(self.filter(conflict.filter.as_ref(), "WHERE")?);
-        Ok(Conflict { arbiters, assignments, filter })
+        Ok(Conflict { arbiters, assignments, filter, ..Conflict::default() })
     }
 
     /// Returns the indexes that ON CONFLICT names, or that its keys mean.

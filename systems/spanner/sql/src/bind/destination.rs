@@ -12,11 +12,13 @@ use spanner_values::{Error, Expr, Result, code, error, fail};
 use super::Binder;
 use super::from::query_of;
 use crate::catalog::{CheckOption, Relation, Table, View, privilege};
-use crate::logical::{Field, FromItem, Query, RowLock};
+use crate::logical::{Field, FromItem, Query, RowCheck, RowLock};
 
 pub struct Destination {
     pub table: Arc<Table>,
     pub is_only: bool,
+    /// The role whose policies apply, if any do. Below a view it is the view's owner.
+    pub policy_role: Option<u32>,
     /// The conditions of the views.
     pub predicates: Vec<Expr>,
     /// The same for each view, from the innermost.
@@ -43,6 +45,7 @@ impl Binder<'_> {
             needed.iter().try_for_each(|it| self.check_right(relation, *it))?;
             table.check_writable()?;
             return Ok(Destination {
+                policy_role: self.obeys_policies(&table)?.then_some(self.role),
                 table,
                 is_only: name.is_only,
                 predicates: Vec::new(),
@@ -87,7 +90,7 @@ impl Binder<'_> {
         }
     }
 
-    /// Adds the names of a destination as the first table of a query, and reads its whole rows.
+    /// Adds the names of a destination as the first table of a query.
     pub(super) fn read_destination(
         &mut self,
         to: &Destination,
@@ -98,8 +101,30 @@ impl Binder<'_> {
         let columns = self.add_destination(to, alias)?;
         assert_eq!(columns.start, 0, "The conditions of views read the first columns.");
         self.add_own_table_oid(to, alias);
-        self.level().used.fill(true);
         Ok(FromItem::new(source, columns))
+    }
+
+    /// Returns whether the current query reads a column of the destination, its first table.
+    pub(super) fn reads_destination(&mut self, to: &Destination) -> bool {
+        self.level().used[..=to.table.columns.len()].contains(&true)
+    }
+
+    /// Lets the result of [`Self::read_destination`] return whole rows, and only those that the
+    /// policies allow for a command. Returns whether the query reads any of their columns.
+    pub(super) fn finish_destination(
+        &mut self,
+        to: &Destination,
+        item: &mut FromItem,
+        command: Option<char>,
+    ) -> Result<bool> {
+        let is_read = self.reads_destination(to);
+        self.level().used[item.columns.clone()].fill(true);
+        if let Some(role) = to.policy_role {
+            let needs_select = is_read || command.is_none();
+            let commands = command.into_iter().chain(needs_select.then_some(privilege::SELECT));
+            self.hide_rows(item, &to.table, role, &Vec::from_iter(commands))?;
+        }
+        Ok(is_read)
     }
 
     pub(super) fn add_own_table_oid(&mut self, to: &Destination, alias: &Alias) {
@@ -156,10 +181,12 @@ impl Destination {
         self.view.as_ref().map_or(&self.table.name, |(view, _)| &view.name)
     }
 
-    /// Returns the views whose conditions a new row must pass, with those.
-    pub fn checks(&self) -> Vec<(String, Vec<Expr>)> {
-        let checked = self.conditions.iter().filter(|it| it.is_checked);
-        checked.map(|it| (it.view.clone(), it.predicates.clone())).collect()
+    /// Returns the conditions of views that a new row must pass.
+    pub fn checks(&self) -> impl Iterator<Item = RowCheck> {
+        self.conditions.iter().filter(|it| it.is_checked).map(|it| RowCheck {
+            predicates: it.predicates.clone(),
+            error: error!(CHECK_OPTION, "new row violates check option for view \"{}\"", it.view),
+        })
     }
 
     pub fn is_view(&self) -> bool {

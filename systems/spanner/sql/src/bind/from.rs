@@ -67,7 +67,13 @@ impl Binder<'_> {
             // The lock needs the key of the row.
             self.level().used[columns.end - 1] = true;
         }
-        Ok(FromItem::new(source, columns))
+        let mut item = FromItem::new(source, columns);
+        if self.obeys_policies(table)? {
+            let commands = [privilege::SELECT, privilege::UPDATE];
+            let needed = if lock.is_some() { &commands } else { &commands[..1] };
+            self.hide_rows(&mut item, table, self.role, needed)?;
+        }
+        Ok(item)
     }
 
     /// Adds fields whose expressions are their columns within a part of the wide row.

@@ -14,11 +14,12 @@ impl Binder<'_> {
         (to, rules): (&Destination, &Rules),
         alias: &Alias,
         merge: &ast::Merge,
+        commands: &[char],
     ) -> Result<(Query, Action)> {
         if to.is_view() {
             return Err(Error::unsupported("MERGE into a view"));
         }
-        let target = self.read_destination(to, alias, None)?;
+        let mut target = self.read_destination(to, alias, None)?;
         let source = self.without_target(|it| it.deeper(|it| it.item(&merge.source)))?;
         if self.level().tables.iter().filter(|it| it.alias == alias.name).count() > 1 {
             fail!(DUPLICATE_ALIAS, "name \"{}\" specified more than once", alias.name);
@@ -32,8 +33,12 @@ impl Binder<'_> {
                 self.without_target(|it| it.merge_clause((to, rules), clause))?
             });
         }
-        let rows = self.wide_rows(vec![source.left_join(target, predicates.clone())], Vec::new());
-        Ok((rows, Action::Merge(Merge { predicates, clauses })))
+        let is_read = self.finish_destination(to, &mut target, None)?;
+        let checks = self.mixed_checks(to, commands, is_read, false)?.into();
+        let merge =
+            Merge { predicates: [&target.predicates[..], &predicates].concat(), clauses, checks };
+        let rows = self.wide_rows(vec![source.left_join(target, predicates)], Vec::new());
+        Ok((rows, Action::Merge(merge)))
     }
 
     fn merge_clause(

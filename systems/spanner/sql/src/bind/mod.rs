@@ -26,6 +26,8 @@ mod locks;
 mod matrices;
 mod merge;
 mod parameters;
+mod policies;
+mod policy_text;
 mod query;
 mod renaming;
 mod routines;
@@ -61,6 +63,7 @@ pub use derivation::without_collate;
 pub use literals::{Literals, check_stored_constant, neutral_environment};
 pub use matrices::MatrixCalls;
 pub use parameters::SecondUse;
+pub use policy_text::{policy_condition, policy_query, show_policy};
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
 pub use spelling::{Analysis, StoredText, show_expression, spell_view};
 pub use type_calls::TypeCall;
@@ -157,6 +160,9 @@ pub struct Binder<'a> {
     pub role: u32,
     /// Whether the owners of views need their privileges, as they do only in a statement.
     pub checks_views: bool,
+    refuses_policies: bool,
+    /// The tables whose policies are being bound.
+    policy_tables: Vec<u32>,
     /// The origins of the fields that the text reads.
     pub read_columns: BTreeSet<(u32, i16)>,
     pub has_user_types: bool,
@@ -230,6 +236,8 @@ impl<'a> Binder<'a> {
             names: names.clone(),
             role: names.scope.role,
             checks_views: !names.scope.is_stored,
+            refuses_policies: names.scope.refuses_policies,
+            policy_tables: Vec::new(),
             read_columns: BTreeSet::new(),
             has_user_types: false,
             has_open_call: false,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use spanner_values::{Error, Result, fail};
+use spanner_values::{Result, fail};
 
 use super::namespace::Namespace;
 use super::object::{DATABASE_OWNER, Object, READ_ALL_DATA, Role, WRITE_ALL_DATA};
-use super::relation::Relation;
+use super::relation::{Relation, Table};
 use super::rights::privilege::{DELETE, INSERT, SELECT, UPDATE, USAGE};
 use super::rights::{EVERYONE, Properties, SUPERUSER, Securable};
 
@@ -59,14 +59,23 @@ impl Namespace {
             let name = relation.identity().0;
             fail!(PRIVILEGE, "permission denied for {} {name}", relation.noun());
         }
-        // There are no policies, so PostgreSQL would show such a role no rows.
-        if matches!(relation, Relation::Table(table) if table.has_row_security)
-            && !self.has_rights_of(role, properties.owner)
-            && !self.role_has(role, |it| it.bypasses_policies)
-        {
-            return Err(Error::unsupported("row-level security for a role other than the owner"));
-        }
         Ok(())
+    }
+
+    /// Returns whether a role sees and writes only the rows that a table's policies allow.
+    pub fn has_policies_for(&self, role: u32, table: &Table) -> bool {
+        table.has_row_security
+            && !self.is_superuser(role)
+            && !self.role_has(role, |it| it.bypasses_policies)
+            && (table.forces_row_security || !self.has_rights_of(role, table.properties.owner))
+    }
+
+    /// Returns whether a role may pass on a privilege.
+    pub fn may_grant(&self, role: u32, object: &Properties, privilege: char) -> bool {
+        let mut options =
+            object.grants.iter().flatten().filter(|it| it.options.contains(privilege));
+        self.has_rights_of(role, object.owner)
+            || options.any(|it| self.has_rights_of(role, it.grantee))
     }
 
     /// Fails unless the current role has a privilege on an object.

@@ -54,6 +54,8 @@ pub struct Scope {
     pub is_stored: bool,
     /// Whether `search_path` names a schema before `pg_catalog`, even one that does not exist.
     pub may_hide_built_ins: bool,
+    /// Whether `row_security` is off, so that a statement fails instead of obeying policies.
+    pub refuses_policies: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -72,6 +74,7 @@ impl Default for Scope {
             temporary: None,
             is_stored: false,
             may_hide_built_ins: false,
+            refuses_policies: false,
         }
     }
 }

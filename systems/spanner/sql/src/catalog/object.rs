@@ -5,9 +5,10 @@ use spanner_values::Enumeration;
 
 use super::citext::CITEXT;
 use super::composite::Composite;
+use super::format::is_default;
 use super::relation::Method;
 use super::relation::{Check, Column, Table};
-use super::rights::{EVERYONE, PUBLIC, Properties, SUPERUSER, Securable};
+use super::rights::{DefaultGrants, EVERYONE, Grant, PUBLIC, Properties, SUPERUSER, Securable};
 use super::routine::Routine;
 
 /// The database `postgres`.
@@ -106,6 +107,8 @@ pub struct Role {
     pub valid_until: Option<i64>,
     pub member_of: Vec<u32>,
     pub settings: Vec<Setting>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub default_grants: Vec<DefaultGrants>,
 }
 
 /// A setting with which sessions start.
@@ -231,7 +234,7 @@ impl Object {
     fn open_schema(oid: u32, name: &str, database: u32, owner: u32) -> Object {
         let mut schema = Object::new(oid, name, Kind::Schema { database, is_temporary: false });
         schema.properties.owner = owner;
-        schema.properties.change(Securable::Schema, EVERYONE, "U", true);
+        schema.properties.change(Securable::Schema, &Grant::new(EVERYONE, "U"), true);
         schema
     }
 }

@@ -25,13 +25,31 @@ pub struct Properties {
     pub comment: Option<String>,
 }
 
-/// The privileges of one role on one object. Their grantor is always its owner.
+/// The privileges on one object that one role has given to another.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Grant {
     pub grantee: u32,
     /// The letters of an `aclitem`, in its order.
     pub privileges: String,
+    /// Those of them that the grantee may pass on.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub options: String,
+    /// `None` stands for the owner.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub grantor: Option<u32>,
+}
+
+/// The grants with which the new objects of one role and one kind begin.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DefaultGrants {
+    pub oid: u32,
+    /// A database, in which they replace the defaults of the kind, or a schema, in which they are
+    /// added to those of its database. They no longer count once that is dropped.
+    pub place: u32,
+    pub kind: Securable,
+    pub grants: Vec<Grant>,
 }
 
 /// The letters of the privileges.
@@ -67,7 +85,7 @@ pub mod privilege {
 }
 
 /// A kind of object, as far as privileges differ. A view counts as a table.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Securable {
     Table,
     Sequence,
@@ -77,7 +95,22 @@ pub enum Securable {
     Routine,
 }
 
+impl Grant {
+    /// Returns a grant by the owner, without options.
+    pub fn new(grantee: u32, letters: &str) -> Grant {
+        Grant { grantee, privileges: letters.into(), options: String::new(), grantor: None }
+    }
+}
+
 impl Securable {
+    /// The kinds that can have default grants, with their codes in `defaclobjtype`.
+    pub const WITH_DEFAULTS: [(Securable, char); 4] = [
+        (Securable::Table, 'r'),
+        (Securable::Sequence, 'S'),
+        (Securable::Routine, 'f'),
+        (Securable::Schema, 'n'),
+    ];
+
     /// Returns the letters of all its privileges.
     pub fn privileges(self) -> &'static str {
         match self {
@@ -119,41 +152,44 @@ impl Properties {
         }
         let defaults = [(EVERYONE, kind.public_privileges()), (self.owner, kind.privileges())];
         let granted = defaults.into_iter().filter(|(_, letters)| !letters.is_empty());
-        granted.map(|(grantee, letters)| Grant { grantee, privileges: letters.into() }).collect()
+        granted.map(|(grantee, letters)| Grant::new(grantee, letters)).collect()
     }
 
-    /// Grants or revokes privileges.
-    pub fn change(&mut self, kind: Securable, grantee: u32, letters: &str, is_granted: bool) {
+    /// Adds or removes the privileges and the options of a grant.
+    pub fn change(&mut self, kind: Securable, change: &Grant, is_granted: bool) {
         let mut grants = self.effective_grants(kind);
-        if grants.iter().all(|it| it.grantee != grantee) {
-            grants.push(Grant { grantee, privileges: String::new() });
+        let is_meant = |it: &Grant| it.grantee == change.grantee && it.grantor == change.grantor;
+        if !grants.iter().any(is_meant) {
+            grants.push(Grant { grantor: change.grantor, ..Grant::new(change.grantee, "") });
         }
-        for grant in grants.iter_mut().filter(|it| it.grantee == grantee) {
-            let old = std::mem::take(&mut grant.privileges);
+        let changed = |old: &str, letters: &str| {
             let stays =
                 |it: &char| if letters.contains(*it) { is_granted } else { old.contains(*it) };
-            grant.privileges.extend(kind.privileges().chars().filter(stays));
+            kind.privileges().chars().filter(stays).collect()
+        };
+        for grant in grants.iter_mut().filter(|it| is_meant(it)) {
+            grant.privileges = changed(&grant.privileges, &change.privileges);
+            grant.options = changed(&grant.options, &change.options);
         }
         grants.retain(|it| !it.privileges.is_empty());
         self.grants = Some(grants);
     }
 
-    /// Changes the owner, who takes over the grants of the old one.
+    /// Changes the owner, who takes over the grants to and by the old one.
     pub fn set_owner(&mut self, kind: Securable, owner: u32) {
         let old = std::mem::replace(&mut self.owner, owner);
-        let Some(grants) = &mut self.grants else { return };
-        let Some(place) = grants.iter().position(|it| it.grantee == old) else { return };
-        grants[place].grantee = owner;
-        if let Some(last) = grants.iter().rposition(|it| it.grantee == owner)
-            && grants[..last].iter().any(|it| it.grantee == owner)
-        {
-            let merged = grants.remove(last);
-            self.change(kind, owner, &merged.privileges, true);
+        for mut grant in self.grants.as_mut().map(std::mem::take).unwrap_or_default() {
+            if grant.grantee == old {
+                grant.grantee = owner;
+            }
+            grant.grantor.take_if(|it| *it == owner);
+            self.change(kind, &grant, true);
         }
     }
 
-    /// Returns whether a role is its owner or has a grant.
+    /// Returns whether a role is its owner, or has or has made a grant.
     pub fn mentions(&self, role: u32) -> bool {
-        self.owner == role || self.grants.iter().flatten().any(|it| it.grantee == role)
+        let mut grants = self.grants.iter().flatten();
+        self.owner == role || grants.any(|it| it.grantee == role || it.grantor == Some(role))
     }
 }

@@ -16,12 +16,28 @@ pub struct Change<Rows> {
     pub source: Rows,
     pub action: Action,
     pub returning: Vec<Expr>,
-    /// The views whose conditions each new row must pass, with those.
-    pub view_checks: Vec<(String, Vec<Expr>)>,
+    /// The conditions of policies and views that each new row must pass.
+    pub row_checks: Vec<RowCheck>,
     /// Whether ON CONFLICT or RETURNING of an INSERT calls `currval` or `lastval`.
     pub has_late_currval: bool,
     /// The changes in its WITH.
     pub with: Vec<CommonChange<Rows>>,
+}
+
+/// The predicates that a row of the table must pass, and the error if it does not.
+#[derive(Clone)]
+pub struct RowCheck {
+    pub predicates: Vec<Expr>,
+    pub error: Error,
+}
+
+/// The checks of policies in a statement that can change a row in several ways.
+#[derive(Clone, Default)]
+pub struct PolicyChecks {
+    pub insertion: Vec<RowCheck>,
+    pub before_update: Vec<RowCheck>,
+    pub after_update: Vec<RowCheck>,
+    pub deletion: Vec<RowCheck>,
 }
 
 #[derive(Clone)]
@@ -36,9 +52,10 @@ pub enum Action {
 /// MERGE. A row of its source that matches none of the table has NULL in place of that and its key.
 #[derive(Clone)]
 pub struct Merge {
-    /// The condition of ON.
+    /// The conditions of the table's policies and of ON.
     pub predicates: Vec<Expr>,
     pub clauses: Vec<MergeClause>,
+    pub checks: Box<PolicyChecks>,
 }
 
 #[derive(Clone)]
@@ -50,11 +67,12 @@ pub struct MergeClause {
 }
 
 /// ON CONFLICT. Its expressions read the existing row, its key, and the excluded row.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Conflict {
     pub arbiters: Arbiters,
     pub assignments: Vec<(usize, Expr)>,
     pub filter: Option<Expr>,
+    pub checks: Box<PolicyChecks>,
 }
 
 /// The indexes of ON CONFLICT. Without any, all unique indexes of a row's own table count.

@@ -18,7 +18,8 @@ mod rules;
 mod select;
 
 pub use change::{
-    Action, Arbiters, Change, CommonChange, Conflict, Merge, MergeClause, no_arbiter,
+    Action, Arbiters, Change, CommonChange, Conflict, Merge, MergeClause, PolicyChecks, RowCheck,
+    no_arbiter,
 };
 pub use family::{Family, Member};
 pub use field::{Field, Typed};

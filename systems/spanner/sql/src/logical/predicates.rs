@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use spanner_values::{Comparison, Expr, Volatility};
+use spanner_values::{Comparison, Expr, Type, Volatility};
 
 /// The most predicates of an arm that are sought in the other arms of an OR.
 const MAX_COMMON_PREDICATES: usize = 64;
@@ -172,4 +172,14 @@ fn factor(predicate: Expr) -> Vec<Expr> {
     // An arm with nothing else makes the rest true.
     let rest: Option<Vec<Expr>> = all.iter().map(rest_of).collect();
     common.into_iter().cloned().chain(rest.map(Expr::Or)).collect()
+}
+
+/// Returns the predicate that follows those of a table's policies. It is always true.
+pub fn barrier() -> Expr {
+    Expr::Constant(true.into(), Type::Void)
+}
+
+/// Returns the number of first predicates of a scan that hide rows from all other expressions.
+pub fn policy_count(predicates: &[Expr]) -> usize {
+    predicates.iter().position(|it| *it == barrier()).map_or(0, |it| it + 1)
 }

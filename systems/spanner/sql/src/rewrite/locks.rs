@@ -40,6 +40,10 @@ fn conditions(tree: &JoinTree) -> Conditions {
     let of_item = |item: &FromItem| match (&item.on, &item.source) {
         (Some(on), _) => Some(Conditions::Left(on.clone(), item.columns.clone())),
         (None, Source::Join(inner)) => Some(conditions(inner)),
+        // So far an item has only the predicates of its policies.
+        (None, _) if !item.predicates.is_empty() => {
+            Some(Conditions::Inner(Vec::new(), item.predicates.clone()))
+        }
         (None, _) => None,
     };
     Conditions::Inner(tree.items.iter().filter_map(of_item).collect(), tree.predicates.clone())

@@ -48,6 +48,7 @@ impl Context {
         for row in rows {
             let Some((place, row)) = self.prepare_insertion(writer, row).await? else { continue };
             let rules = self.batch_rules(writer, place)?;
+            self.check_row(&conflict.checks.insertion, &writer.root_row(place, &row)).await?;
             self.check(&rules, &row).await?;
             if claims.tables.insert(place) {
                 self.apply_parts_of(&rules.table).await?;
@@ -150,12 +151,18 @@ impl Context {
         let mut stored = vec![Value::Null; excluded.len()];
         decode_row(&value, |_| true, &mut stored)?;
         let old = writer.root_row(place, &stored).into_owned();
+        // PostgreSQL tests WHERE first, which shows a hidden row to that condition.
+        self.check_row(&conflict.checks.before_update, &old).await?;
         let both = [&old[..], &[Value::Null], &writer.root_row(place, excluded)].concat();
         if !self.passes(conflict.filter.as_slice(), &both).await? {
             return Ok(false);
         }
         let new = self.assigned(old.len(), &conflict.assignments, &both).await?;
-        self.update_row(writer, (key, old), new, &conflict.assignments).await
+        let is_updated = self.update_row(writer, (key, old), new, &conflict.assignments).await?;
+        if is_updated {
+            self.check_row(&conflict.checks.after_update, &writer.last_row().1).await?;
+        }
+        Ok(is_updated)
     }
 
     /// Returns the keys that a row of the table at a place takes in the arbiters.

@@ -55,10 +55,12 @@ impl Context {
                 match (action, key_of(&row, width)) {
                     (Some(Action::Insert(exprs, _)), _) => {
                         let new = self.new_row(exprs, &row, 1).await?;
-                        self.insert_row(writer, new).await?;
+                        if self.insert_row(writer, new).await? {
+                            self.check_row(&merge.checks.insertion, &writer.last_row().1).await?;
+                        }
                     }
                     (Some(action), Some(key)) if seen.insert(&key).await? => {
-                        self.change_row(writer, action, key, &row).await?;
+                        self.merge_row(writer, merge, action, key, &row).await?;
                     }
                     (Some(_), _) => {
                         let error =
@@ -74,6 +76,24 @@ impl Context {
             if writer.spilled.is_some() {
                 seen.relieve(self).await?;
             }
+        }
+        Ok(())
+    }
+
+    /// Updates or deletes a matched row, if the policies allow that.
+    async fn merge_row(
+        &mut self,
+        writer: &mut Writer,
+        Merge { checks, .. }: &Merge,
+        action: &Action,
+        key: Bytes,
+        row: &[Value],
+    ) -> Result<()> {
+        let is_update = matches!(action, Action::Update(_));
+        self.check_row(if is_update { &checks.before_update } else { &checks.deletion }, row)
+            .await?;
+        if self.change_row(writer, action, key, row).await? && is_update {
+            self.check_row(&checks.after_update, &writer.last_row().1).await?;
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use spanner_values::{Error, Result, fail};
 
 use super::SessionState;
 use crate::catalog::{
-    Catalog, Class, Namespace, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
+    Catalog, Class, Namespace, Relation, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
 };
 use crate::settings::{REPLICATION_ROLE, TEMP_FILE_LIMIT};
 use crate::sync::lock;
@@ -38,6 +38,7 @@ impl SessionState {
             temporary,
             is_stored: false,
             may_hide_built_ins,
+            refuses_policies: self.settings.refuses_policies(),
         };
         let mut names = Namespace { catalog: catalog.clone(), scope };
         if definer.is_none() && role != own && !names.is_member(own, role) {
@@ -134,10 +135,12 @@ impl SessionState {
             let violated = keys.filter(|key| error.constraint.as_ref() == Some(&key.name));
             oids.extend(violated.map(|key| key.parent).chain([table.oid]));
         }
-        let mut tables = oids.iter().filter_map(|oid| names.catalog.relations.get(oid));
-        if tables
-            .any(|it| names.check_relation(names.scope.role, it, &[privilege::SELECT]).is_err())
-        {
+        let role = names.scope.role;
+        let is_hidden = |it: &Relation| {
+            names.check_relation(role, it, &[privilege::SELECT]).is_err()
+                || matches!(it, Relation::Table(table) if names.has_policies_for(role, table))
+        };
+        if oids.iter().filter_map(|oid| names.catalog.relations.get(oid)).any(is_hidden) {
             error.detail = None;
         }
     }

@@ -14,7 +14,7 @@ use spanner_values::{
 
 use super::{Context, SessionState};
 use crate::catalog::index_prefix;
-use crate::logical::{IndexRule, Rules};
+use crate::logical::{IndexRule, RowCheck, Rules};
 use crate::store::{Access, Cursor, Found, Mode, key_lock, prefix_span, removal_lock};
 
 /// PostgreSQL's limit on an index entry, and the map's on a value.
@@ -277,6 +277,16 @@ impl Context {
             .map(|(index, it)| it.ty().output(&row[index], &self.environment))
             .collect();
         Err(error.with_detail(format!("Failing row contains ({}).", values.join(", "))))
+    }
+
+    /// Fails unless a row passes the conditions of policies or views.
+    pub(super) async fn check_row(&mut self, checks: &[RowCheck], row: &[Value]) -> Result<()> {
+        for check in checks {
+            if !Box::pin(self.passes(&check.predicates, row)).await? {
+                return Err(check.error.clone());
+            }
+        }
+        Ok(())
     }
 
     async fn check_conditions(&mut self, checks: &[(Expr, Error)], row: &[Value]) -> Result<()> {

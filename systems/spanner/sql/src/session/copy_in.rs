@@ -6,6 +6,7 @@ use spanner_values::{Error, Result, Row, Type, Value, error, fail, fit, parse_bo
 use super::Session;
 use super::output::Output;
 use crate::Message;
+use crate::bind::Binder;
 use crate::catalog::{Namespace, Relation, Table, privilege};
 use crate::copy::{Fields, Format, Reader};
 use crate::logical::Action;
@@ -24,6 +25,10 @@ impl Session {
         let table = visible.find_table(name)?.clone();
         let relation = Relation::Table(table.clone());
         visible.check_relation(visible.scope.role, &relation, &[privilege::INSERT])?;
+        if Binder::new(&visible, &self.context.environment).obeys_policies(&table)? {
+            let error = error!(UNSUPPORTED, "COPY FROM not supported with row-level security");
+            return Err(error.with_hint("Use INSERT statements instead."));
+        }
         let columns = copied_columns(&table, columns)?;
         table.check_writable()?;
         let rules = self.context.rules(&table)?;

@@ -83,6 +83,7 @@ struct Values {
     is_read_only: bool,
     hides_notices: bool,
     is_replica: bool,
+    refuses_policies: bool,
     read_timestamp: Option<Timestamp>,
     read_staleness: Option<Duration>,
 }
@@ -292,6 +293,10 @@ impl Settings {
         self.current.is_replica
     }
 
+    pub fn refuses_policies(&self) -> bool {
+        self.current.refuses_policies
+    }
+
     pub fn shows_notices(&self) -> bool {
         !self.current.hides_notices
     }
@@ -376,6 +381,7 @@ impl Values {
             "idle_in_transaction_session_timeout" => self.idle_timeouts[1] = time,
             "default_transaction_read_only" => self.is_read_only = text == "on",
             REPLICATION_ROLE => self.is_replica = text == "replica",
+            "row_security" => self.refuses_policies = text == "off",
             "client_min_messages" => self.hides_notices = text == "warning" || text == "error",
             _ => {}
         }

@@ -4,8 +4,8 @@ use spanner_values::{quote_literal, quote_name};
 
 use super::constraints::{Constraint, Holder, Rule, action_name};
 use super::{Names, classes, pretty};
-use crate::bind::{show_expression, spell_view, with_column_names};
-use crate::catalog::{Index, Key, TRIGRAMS, Table, Timing, is_trigram_class};
+use crate::bind::{show_expression, show_policy, spell_view, with_column_names};
+use crate::catalog::{Index, Key, Policy, TRIGRAMS, Table, Timing, is_trigram_class};
 
 /// The order of a key, by its bits in `indoption`.
 const ORDERS: [&str; 4] = ["", " DESC NULLS LAST", " NULLS FIRST", " DESC"];
@@ -16,7 +16,12 @@ pub fn expression(names: &Names, table: &Table, text: &str, is_pretty: bool) -> 
         // It is the bound of a partition.
         return text.into();
     }
-    let shown = show_expression(names, table, text);
+    let is_policy = table.policies.iter().flat_map(Policy::conditions).any(|it| it == text);
+    let shown = if is_policy {
+        show_policy(names, table, text)
+    } else {
+        show_expression(names, table, text)
+    };
     if is_pretty { pretty::simplify(&shown) } else { shown }
 }
 

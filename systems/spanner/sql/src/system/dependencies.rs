@@ -9,8 +9,8 @@ use spanner_values::Row;
 use super::constraints::{self, Holder, Rule};
 use super::objects::class_of;
 use super::types::operator_class;
-use super::{Names, classes, triggers};
-use crate::bind::{Binder, StoredText, analyze_body, neutral_environment};
+use super::{Names, classes, policies, triggers};
+use crate::bind::{Binder, StoredText, analyze_body, neutral_environment, policy_query};
 use crate::catalog::layout::class;
 use crate::catalog::{
     CITEXT, Catalog, Column, FIRST_OID, Key, Kind, Namespace, Object, Relation, TRIGRAM_CLASSES,
@@ -45,6 +45,7 @@ pub fn rows(names: &Names) -> Vec<Row> {
     }
     all.add_constraints();
     all.add_routines();
+    all.add_policies();
     for object in names.objects() {
         let schema = (class::SCHEMA, object.properties.schema, 0);
         let own = (class::TYPE, object.oid, 0);
@@ -218,6 +219,23 @@ impl Dependencies<'_> {
             let own = (class::TRIGGER, trigger.oid, 0);
             self.add(own, whole(table.oid), AUTOMATIC);
             self.add(own, (class::ROUTINE, trigger.function, 0), NORMAL);
+        }
+    }
+
+    fn add_policies(&mut self) {
+        let stored = self.names.stored();
+        for (table, policy) in policies::all(&stored) {
+            let own = (policies::CLASS, policy.oid, 0);
+            self.add(own, whole(table.oid), AUTOMATIC);
+            for condition in policy.conditions() {
+                let query = policy_query(&stored, table.oid, condition);
+                self.add_calls(own, StoredText::View(&query));
+                for (oid, number) in StoredText::View(&query).analyze(&stored).columns {
+                    if oid >= FIRST_OID {
+                        self.add(own, (class::RELATION, oid, number.max(0) as usize), NORMAL);
+                    }
+                }
+            }
         }
     }
 

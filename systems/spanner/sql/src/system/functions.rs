@@ -7,7 +7,7 @@ use super::definitions::{
     constraint_definition, expression, index_column, index_definition, view_definition,
 };
 use super::objects::{class_of, comment};
-use super::privileges::{default_acl, has_privilege};
+use super::privileges::{default_acl, find_relation, has_privilege};
 use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
 use crate::catalog::layout::{self, class};
 use crate::catalog::{FIRST_OID, Procedure, Relation, Table, TypeOid};
@@ -75,6 +75,10 @@ pub fn call(
             comment(names, oid, class, name == "shobj_description").into()
         }
         ("col_description", [_, number]) => column_comment(names, oid, number.int()).into(),
+        ("row_security_active", [table]) => {
+            let table = names.catalog.table(find_relation(names, table)?);
+            table.is_ok_and(|it| names.has_policies_for(names.scope.role, it)).into()
+        }
         ("acldefault", [kind, owner]) => default_acl(names, kind.text(), owner.int() as u32)?,
         ("pg_identify_object", [_, object, number]) => {
             identify(names, oid, object.int() as u32, number.int())?

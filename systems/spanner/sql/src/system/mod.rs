@@ -30,6 +30,7 @@ mod dependencies;
 mod functions;
 mod objects;
 mod partitions;
+mod policies;
 mod pretty;
 mod privileges;
 mod relations;
@@ -81,6 +82,8 @@ impl SystemTable {
             "pg_available_extensions" => objects::available_extensions(names),
             "pg_language" => routines::languages(),
             "pg_trigger" => triggers::rows(names),
+            "pg_policy" => policies::rows(names),
+            "pg_default_acl" => privileges::default_grants(names),
             "pg_range" => types::ranges(),
             "pg_am" => types::access_methods(),
             "pg_opclass" => types::operator_classes(names),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use spanner_values::{Row, Value};
 
 use super::privileges::acl;
-use super::{Names, constraints, triggers};
+use super::{Names, constraints, policies, triggers};
 use crate::catalog::layout::class;
 use crate::catalog::{
     ALL_DATABASES, Class, EXTENSIONS, Kind, Object, PG_CATALOG, Relation, Role, SUPERUSER, Setting,
@@ -140,6 +140,9 @@ pub fn descriptions(names: &Names) -> Vec<Row> {
     for (_, trigger) in triggers::all(names) {
         add(trigger.oid, class::TRIGGER, 0, trigger.comment.as_ref());
     }
+    for (_, policy) in policies::all(names) {
+        add(policy.oid, policies::CLASS, 0, policy.comment.as_ref());
+    }
     for object in names.objects().filter(|it| !is_shared(it)) {
         add(object.oid, class_of(object), 0, object.properties.comment.as_ref());
     }
@@ -174,6 +177,8 @@ pub fn comment(
         return None;
     } else if let Some((_, trigger)) = triggers::all(names).find(|it| it.1.oid == oid) {
         return if accepts(class::TRIGGER) { trigger.comment.as_ref() } else { None };
+    } else if let Some((_, policy)) = policies::all(names).find(|it| it.1.oid == oid) {
+        return if accepts(policies::CLASS) { policy.comment.as_ref() } else { None };
     } else if !accepts(class::RELATION) {
         return constraints::all(names)
             .find(|it| it.oid == oid && accepts(class::CONSTRAINT))?

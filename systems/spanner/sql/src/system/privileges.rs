@@ -1,7 +1,7 @@
 //! Lists of grants, and the functions that ask for a privilege.
 
 use spanner_syntax::parse_name;
-use spanner_values::{Error, Names as _, Result, Type, Value, error, fail};
+use spanner_values::{Error, Names as _, Result, Row, Type, Value, error, fail};
 
 use super::Names;
 use crate::catalog::{Class, EVERYONE, Grant, Properties, Securable, layout, privilege};
@@ -26,6 +26,24 @@ pub fn default_acl(names: &Names, code: &str, owner: u32) -> Result<Value> {
         _ => return Err(Error::unsupported(format!("acldefault of the kind \"{code}\""))),
     };
     Ok(items(names, &Properties::new(0, owner).effective_grants(kind), owner).into())
+}
+
+/// Returns the rows of `pg_default_acl`.
+pub fn default_grants(names: &Names) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for role in names.objects() {
+        for it in role.role().iter().flat_map(|it| &it.default_grants) {
+            let schema = match it.place {
+                place if place == names.scope.database => 0,
+                place if names.has_schema(place) => place,
+                _ => continue,
+            };
+            let code = Securable::WITH_DEFAULTS.iter().find(|own| own.0 == it.kind);
+            let grants = items(names, &it.grants, role.oid);
+            rows.push(row![it.oid, role.oid, schema, code.map(|it| it.1.to_string()), grants]);
+        }
+    }
+    rows
 }
 
 /// Answers `has_KIND_privilege` or `pg_has_role`. The result is NULL for an OID of nothing.
@@ -71,7 +89,7 @@ pub fn has_privilege(
             names.allows(role, properties, kind, *letter)
                 || is_public && *letter == privilege::SELECT
         } else {
-            names.has_rights_of(role, properties.owner)
+            names.may_grant(role, properties, *letter)
         };
     }
     Ok(is_allowed.into())
@@ -139,7 +157,7 @@ fn find_object<'a>(
     Ok(found.map(|it| (&it.properties, it.securable())))
 }
 
-fn find_relation(names: &Names, relation: &Value) -> Result<u32> {
+pub fn find_relation(names: &Names, relation: &Value) -> Result<u32> {
     match relation {
         Value::Int(oid) => Ok(*oid as u32),
         _ => spanner_values::Names::find(&**names, Type::Regclass, relation.text()),
@@ -163,7 +181,12 @@ fn items(names: &Names, grants: &[Grant], owner: u32) -> Vec<Value> {
         }
         _ => names.name(Type::Regrole, oid).unwrap_or_else(|| oid.to_string()),
     };
-    let item = |it: &Grant| format!("{}={}/{}", name(it.grantee), it.privileges, name(owner));
+    let item = |it: &Grant| {
+        let mark = |letter| if it.options.contains(letter) { "*" } else { "" };
+        let letters =
+            String::from_iter(it.privileges.chars().map(|it| format!("{it}{}", mark(it))));
+        format!("{}={letters}/{}", name(it.grantee), name(it.grantor.unwrap_or(owner)))
+    };
     grants.iter().map(|it| item(it).into()).collect()
 }
 

@@ -51,6 +51,7 @@ pub fn classes(names: &Names, sought: &Sought) -> Vec<Row> {
             with_keys.contains(&class.oid),
             parents.contains(&class.oid),
             table.is_some_and(|it| it.has_row_security),
+            table.is_some_and(|it| it.forces_row_security),
             table.and_then(|it| it.materialized.as_ref()).is_none_or(|it| it.is_populated),
             if table.is_some() { "d" } else { "n" },
             class.parent().is_some(),

@@ -114,15 +114,17 @@ pub fn table_privileges(names: &Names) -> Vec<Row> {
         for grant in class.properties.effective_grants(Securable::Table) {
             let is_public = grant.grantee == EVERYONE;
             let is_own = names.has_rights_of(names.scope.role, grant.grantee);
-            if !is_public && !is_own && !is_owned(names, class.properties) {
+            let grantor = grant.grantor.unwrap_or(owner);
+            if !is_public && !is_own && !names.has_rights_of(names.scope.role, grantor) {
                 continue;
             }
             let grantee =
                 if is_public { "PUBLIC" } else { names.catalog.object_name(grant.grantee) };
-            let is_grantable = names.has_rights_of(grant.grantee, owner);
+            let is_owner = names.has_rights_of(grant.grantee, owner);
             for (letter, name) in privilege::ALL.iter().filter(|it| grant.privileges.contains(it.0))
             {
-                let mut row = row![names.catalog.object_name(owner), grantee];
+                let is_grantable = is_owner || grant.options.contains(*letter);
+                let mut row = row![names.catalog.object_name(grantor), grantee];
                 row.extend(path(names, class.properties, class.name));
                 row.push(name.to_uppercase().into());
                 row.extend(row![word(is_grantable), word(*letter == privilege::SELECT)]);

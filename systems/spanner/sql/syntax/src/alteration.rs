@@ -159,6 +159,10 @@ impl Parser<'_> {
             .choose(&[("enable row level security", true), ("disable row level security", false)])
         {
             Alteration::SetRowSecurity(is_enabled)
+        } else if let Some(is_forced) = self
+            .choose(&[("force row level security", true), ("no force row level security", false)])
+        {
+            Alteration::ForceRowSecurity(is_forced)
         } else if self.is("set (") && self.eat("set") {
             Alteration::SetParameters(self.storage_parameters()?)
         } else if self.eat("reset") {

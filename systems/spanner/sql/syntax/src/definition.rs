@@ -43,7 +43,11 @@ impl Parser<'_> {
         let (noun, definition) = match verb.as_str() {
             _ if let Some(found) = self.routine_definition(&verb)? => found,
             _ if let Some(found) = self.trigger_definition(&verb)? => found,
+            _ if let Some(found) = self.policy_definition(&verb)? => found,
             "create" => self.create()?,
+            "alter" if self.eat("default privileges") => {
+                ("default privileges".into(), self.default_grant()?)
+            }
             "alter" => return self.alter(),
             "drop" => self.drop()?,
             "refresh" => self.refresh()?,

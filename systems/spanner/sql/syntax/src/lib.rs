@@ -20,6 +20,7 @@ mod outputs;
 mod parser;
 mod partitions;
 mod planning;
+mod policies;
 mod procedural;
 mod query;
 mod roles;

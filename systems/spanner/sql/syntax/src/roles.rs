@@ -15,6 +15,10 @@ const FLAGS: [(&str, RoleFlag); 7] = [
     ("bypassrls", RoleFlag::BypassRls),
 ];
 
+/// The objects of ALTER DEFAULT PRIVILEGES, with their codes in `defaclobjtype`.
+const DEFAULT_GRANT_KINDS: [(&str, char); 5] =
+    [("tables", 'r'), ("sequences", 'S'), ("functions", 'f'), ("routines", 'f'), ("schemas", 'n')];
+
 impl Parser<'_> {
     pub fn role_name(&mut self) -> Result<RoleName> {
         Ok(if self.eat("current_user") || self.eat("current_role") {
@@ -45,33 +49,79 @@ impl Parser<'_> {
 
     /// Parses the rest of GRANT or REVOKE.
     pub fn grant(&mut self, is_granted: bool) -> Result<Definition> {
-        if self.is("grant option") || self.is("admin option") {
-            return Err(self.refuse("the right to pass on a grant"));
+        if self.is("admin option") {
+            return Err(self.refuse("the right to pass on a role"));
         }
+        let names_option = !is_granted && self.eat("grant option for");
+        let privileges = self.privileges()?;
+        let preposition = if is_granted { "to" } else { "from" };
+        if !privileges.is_empty() && !names_option && self.eat(preposition) {
+            let members = self.list(Self::role_name)?;
+            if self.is("with") || self.is("granted") {
+                return Err(self.refuse("the right to pass on a role"));
+            }
+            self.cascades();
+            return Ok(Definition::GrantRoles { roles: privileges, members, is_granted });
+        }
+        self.expect("on")?;
+        let (kind, is_of_schemas) = self.grant_target()?;
+        let named = if is_of_schemas { ObjectKind::Schema } else { kind };
+        let names = self.list(|it| it.object_name(named))?;
+        let (grantees, option) = self.grantees(is_granted, names_option)?;
+        let grant = Grant { is_granted, privileges, kind, is_of_schemas, names, grantees, option };
+        Ok(Definition::Grant(grant.into()))
+    }
+
+    /// Parses the rest of ALTER DEFAULT PRIVILEGES.
+    pub fn default_grant(&mut self) -> Result<Definition> {
+        let mut roles = Vec::new();
+        let mut schemas = Vec::new();
+        loop {
+            if roles.is_empty() && (self.eat("for role") || self.eat("for user")) {
+                roles = self.list(Self::role_name)?;
+            } else if schemas.is_empty() && self.eat("in schema") {
+                schemas = self.list(Self::identifier)?;
+            } else {
+                break;
+            }
+        }
+        let is_granted = self.eat("grant");
+        if !is_granted {
+            self.expect("revoke")?;
+        }
+        let names_option = !is_granted && self.eat("grant option for");
+        let privileges = self.privileges()?;
+        self.expect("on")?;
+        let kind = self.choose(&DEFAULT_GRANT_KINDS);
+        let kind = kind.ok_or_else(|| self.refuse("a grant on this kind of object"))?;
+        let (grantees, option) = self.grantees(is_granted, names_option)?;
+        let grant = DefaultGrant { roles, schemas, kind, is_granted, privileges, grantees, option };
+        Ok(Definition::DefaultGrant(grant.into()))
+    }
+
+    /// Parses a grant from TO or FROM on. `names_option` says that it began with GRANT OPTION FOR.
+    pub fn grantees(
+        &mut self,
+        is_granted: bool,
+        names_option: bool,
+    ) -> Result<(Vec<RoleName>, GrantOption)> {
+        self.expect(if is_granted { "to" } else { "from" })?;
+        let grantees = self.list(Self::role_name)?;
+        let is_named = names_option || is_granted && self.eat("with grant option");
+        if self.is("granted") {
+            return Err(self.refuse("GRANTED BY"));
+        }
+        Ok((grantees, GrantOption { is_named, cascades: self.cascades() }))
+    }
+
+    /// Parses a list of privileges or roles. It is empty for ALL.
+    fn privileges(&mut self) -> Result<Vec<String>> {
         let is_all = self.eat("all privileges") || self.eat("all");
         let privileges = if is_all { Vec::new() } else { self.list(Self::label)? };
         if self.is("(") {
             return Err(self.refuse("a privilege on columns"));
         }
-        let preposition = if is_granted { "to" } else { "from" };
-        let definition = if !is_all && self.eat(preposition) {
-            let members = self.list(Self::role_name)?;
-            Definition::GrantRoles { roles: privileges, members, is_granted }
-        } else {
-            self.expect("on")?;
-            let (kind, is_of_schemas) = self.grant_target()?;
-            let named = if is_of_schemas { ObjectKind::Schema } else { kind };
-            let names = self.list(|it| it.object_name(named))?;
-            self.expect(preposition)?;
-            let grantees = self.list(Self::role_name)?;
-            let grant = Grant { is_granted, privileges, kind, is_of_schemas, names, grantees };
-            Definition::Grant(grant.into())
-        };
-        if self.is("with") || self.is("granted") {
-            return Err(self.refuse("the right to pass on a grant"));
-        }
-        self.cascades();
-        Ok(definition)
+        Ok(privileges)
     }
 
     /// Returns the kind of the objects of a grant, and whether they are all those of some schemas.

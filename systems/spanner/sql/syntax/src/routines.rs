@@ -339,6 +339,7 @@ impl Parser<'_> {
 
     /// Parses the rest of GRANT or REVOKE, if that is about routines.
     fn routine_grant(&mut self, is_granted: bool) -> Result<Option<RoutineDefinition>> {
+        let names_option = !is_granted && self.eat("grant option for");
         let is_all = self.eat("all privileges") || self.eat("all");
         let Ok(privileges) = (if is_all { Ok(Vec::new()) } else { self.list(Self::label) }) else {
             return Ok(None);
@@ -359,13 +360,9 @@ impl Parser<'_> {
         } else {
             return Ok(None);
         };
-        self.expect(if is_granted { "to" } else { "from" })?;
-        let grantees = self.list(Self::role_name)?;
-        if self.is("with") || self.is("granted") {
-            return Err(self.refuse("the right to pass on a grant"));
-        }
-        self.cascades();
-        let grant = RoutineGrant { is_granted, privileges, kind, signatures, schemas, grantees };
+        let (grantees, option) = self.grantees(is_granted, names_option)?;
+        let grant =
+            RoutineGrant { is_granted, privileges, kind, signatures, schemas, grantees, option };
         Ok(Some(RoutineDefinition::Grant(grant)))
     }
 }

@@ -8,7 +8,6 @@ use crate::parser::Parser;
 
 /// Statements of PostgreSQL that Spanner lacks in every form, so that the error can name them.
 const MISSING: &[&str] = &[
-    "alter default privileges",
     "alter system",
     "alter user mapping",
     "checkpoint",

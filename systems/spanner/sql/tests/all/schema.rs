@@ -12,11 +12,15 @@ use crate::client::{Lines, TestMap, connect, node, replay, run, wait};
 use crate::transactions::two_nodes;
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 4] = [
+const TRANSCRIPTS: [&str; 8] = [
     include_str!("../schema/tables.txt"),
     include_str!("../schema/objects.txt"),
     include_str!("../schema/roles.txt"),
     include_str!("../schema/databases.txt"),
+    include_str!("../schema/grants.txt"),
+    include_str!("../schema/policies.txt"),
+    include_str!("../schema/system_columns.txt"),
+    include_str!("../schema/catalogs.txt"),
 ];
 
 /// Returns a new node, whose transactions have numbers that no other has.

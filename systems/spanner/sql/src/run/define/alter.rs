@@ -76,6 +76,7 @@ impl Context {
             }
             Alteration::SetUnlogged(is_unlogged) => table.is_unlogged = *is_unlogged,
             Alteration::SetRowSecurity(is_enabled) => table.has_row_security = *is_enabled,
+            Alteration::ForceRowSecurity(is_forced) => table.forces_row_security = *is_forced,
             Alteration::OnCommit(_) if !self.catalog().is_temporary(&table.properties) => {
                 fail!(TABLE_DEFINITION, "ON COMMIT can only be used on temporary tables")
             }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use spanner_syntax::ast::{self, Alteration, SequenceOptions};
 use spanner_values::{Error, Expr, Result, Type, code, error, fail};
 
-use crate::bind::with_renamed_column;
-use crate::catalog::{Column, Table};
+use crate::bind::{StoredText, with_renamed_column};
+use crate::catalog::{Column, Namespace, Table, View};
 use crate::run::Context;
 
 impl Context {
@@ -84,6 +84,9 @@ impl Context {
             .map_err(|_| Error::unsupported("a drop that cascades to a partition key"))?;
         let title = format!("column {} of table {}", table.columns[position].name, table.name);
         self.drop_views(&self.views_of_column(&table, position), &title, cascades).await?;
+        let stored = self.namespace().stored();
+        let reads_column = |query: &View| reads_column(&stored, query, oid, position);
+        self.drop_policies(&stored, reads_column, &title, cascades)?;
         for generated in self.generated_from(&table, position)? {
             self.cascade(cascades, &title, format!("column {}", table.columns[generated].name))?;
             // A generated column has no generated dependents, so this recursion ends there.
@@ -263,6 +266,11 @@ impl Context {
     ) -> Result<()> {
         self.check_not_in_key(table, position)?;
         self.refuse_views(table, position)?;
+        let stored = self.namespace().stored();
+        self.refuse_policies(
+            |query| reads_column(&stored, query, table.oid, position),
+            "changing the type of a column that a policy uses",
+        )?;
         let old = &table.columns[position];
         if !self.generated_from(table, position)?.is_empty() {
             fail!(UNSUPPORTED, "cannot alter type of a column used by a generated column");
@@ -306,6 +314,10 @@ impl Context {
             *text = self.deparse_over(&columns, &self.bind(|it| it.stored(table, text))?.expr)?;
         }
         self.edit_table(table.oid, |it| *it = renamed)?;
+        self.rewrite_policies(&stored, |query| {
+            let origin = (table.oid, position as i16 + 1);
+            Ok(with_renamed_column(&stored, query, origin, name).unwrap_or_default())
+        })?;
         self.refuse_broken_views(&stored, &views)
     }
 
@@ -322,4 +334,8 @@ impl Context {
         let generated = self.rules(table)?.generated.into_iter();
         Ok(generated.filter(|it| it.1.columns().contains(&position)).map(|it| it.0).collect())
     }
+}
+
+fn reads_column(stored: &Arc<Namespace>, query: &View, table: u32, position: usize) -> bool {
+    StoredText::View(query).analyze(stored).columns.contains(&(table, position as i16 + 1))
 }

@@ -1,10 +1,12 @@
 //! GRANT and REVOKE of privileges, and the privileges that LOCK TABLE needs.
 
-use spanner_syntax::ast::{self, Name, ObjectKind, RoleName, TableLock};
-use spanner_values::{Error, Result, fail};
+use spanner_syntax::ast::{self, GrantOption, Name, ObjectKind, RoleName, TableLock};
+use spanner_values::{Error, Result, error, fail};
 
 use super::roles::INVALID_GRANT;
-use crate::catalog::{ALL_DATABASES, Class, EVERYONE, Relation, Securable, privilege};
+use crate::catalog::{
+    ALL_DATABASES, Class, EVERYONE, Grant, Namespace, Properties, Relation, Securable, privilege,
+};
 use crate::run::SessionState;
 
 const NOT_REVOKED: &str = "01006";
@@ -18,37 +20,80 @@ pub struct Target {
     pub name: String,
 }
 
+/// A GRANT or a REVOKE without its objects.
+pub struct Request<'a> {
+    /// They are empty for ALL.
+    privileges: &'a [String],
+    grantees: Vec<u32>,
+    is_granted: bool,
+    option: GrantOption,
+}
+
 impl SessionState {
     pub(super) fn grant(&mut self, grant: &ast::Grant) -> Result<()> {
         let mut targets = Vec::new();
         for name in &grant.names {
             targets.extend(self.grant_targets(grant, name)?);
         }
-        self.change_grants(targets, &grant.privileges, &grant.grantees, grant.is_granted)
+        let ast::Grant { privileges, grantees, is_granted, option, .. } = grant;
+        let request = self.grant_request(privileges, grantees, *is_granted, *option)?;
+        targets.iter().try_for_each(|it| self.change_grants(it, &request))
     }
 
-    pub(super) fn change_grants(
-        &mut self,
-        targets: Vec<Target>,
-        privileges: &[String],
+    pub(super) fn grant_request<'a>(
+        &self,
+        privileges: &'a [String],
         grantees: &[RoleName],
         is_granted: bool,
-    ) -> Result<()> {
+        option: GrantOption,
+    ) -> Result<Request<'a>> {
+        let grantees = self.find_grantees(grantees)?;
+        if is_granted && option.is_named && grantees.contains(&EVERYONE) {
+            return Err(Error::new(INVALID_GRANT, "grant options can only be granted to roles"));
+        }
+        Ok(Request { privileges, grantees, is_granted, option })
+    }
+
+    pub(super) fn find_grantees(&self, names: &[RoleName]) -> Result<Vec<u32>> {
         let grantee = |name: &RoleName| match name {
             RoleName::Named(name) if name == "public" => Ok(EVERYONE),
             _ => self.find_role(name),
         };
-        let grantees = grantees.iter().map(grantee).collect::<Result<Vec<_>>>()?;
-        for target in targets {
-            let letters = letters_of(privileges, &target)?;
-            if self.may_grant(&target, is_granted)? {
-                self.edit_header(target.oid, |_, properties| {
-                    for grantee in &grantees {
-                        properties.change(target.kind, *grantee, &letters, is_granted);
-                    }
-                });
+        names.iter().map(grantee).collect()
+    }
+
+    pub(super) fn change_grants(&mut self, target: &Target, request: &Request) -> Result<()> {
+        let names = self.namespace();
+        let Target { oid, kind, .. } = *target;
+        let mut object =
+            names.catalog.properties(oid).expect("The statement has found it.").clone();
+        let wanted = request.letters(kind, target.noun)?;
+        let (grantor, letters) = best_grantor(&names, &object, &wanted);
+        let has_any = |it| names.allows(names.scope.role, &object, kind, it);
+        if letters.is_empty() && !kind.privileges().chars().any(has_any) {
+            fail!(PRIVILEGE, "permission denied for {} {}", target.noun, target.name);
+        } else if letters.is_empty() || letters != wanted && !request.privileges.is_empty() {
+            let (code, verb) = if request.is_granted {
+                (NOT_GRANTED, "granted")
+            } else {
+                (NOT_REVOKED, "revoked")
+            };
+            let amount = if letters.is_empty() { "no" } else { "not all" };
+            self.warn(code, format!("{amount} privileges were {verb} for \"{}\"", target.name));
+        }
+        if letters.is_empty() {
+            return Ok(());
+        }
+        for change in request.changes(&letters) {
+            let change = Grant { grantor, ..change };
+            if request.is_granted {
+                check_no_circle(&names, &object, kind, &change)?;
+                object.change(kind, &change, true);
+            } else {
+                revoke(&names, &mut object, kind, &change, request.option.cascades)?;
             }
         }
+        self.edit_header(oid, |_, properties| *properties = object);
         Ok(())
     }
 
@@ -105,44 +150,104 @@ impl SessionState {
         }
         Ok(vec![of_relation(relation)])
     }
+}
 
-    /// Returns whether the current role owns an object. One that has a privilege gets a warning.
-    fn may_grant(&mut self, target: &Target, is_granted: bool) -> Result<bool> {
-        let names = self.namespace();
-        let role = names.scope.role;
-        let properties = names.catalog.properties(target.oid).expect("The statement has found it.");
-        if names.has_rights_of(role, properties.owner) {
-            return Ok(true);
-        } else if !target
-            .kind
-            .privileges()
-            .chars()
-            .any(|it| names.allows(role, properties, target.kind, it))
-        {
-            fail!(PRIVILEGE, "permission denied for {} {}", target.noun, target.name);
+impl Request<'_> {
+    /// Returns the letters of its privileges.
+    pub fn letters(&self, kind: Securable, noun: &str) -> Result<String> {
+        if self.privileges.is_empty() {
+            return Ok(kind.privileges().into());
         }
-        let (code, verb) =
-            if is_granted { (NOT_GRANTED, "granted") } else { (NOT_REVOKED, "revoked") };
-        self.warn(code, format!("no privileges were {verb} for \"{}\"", target.name));
-        Ok(false)
+        let letter = |name: &String| {
+            let name = if name == "temp" { "temporary" } else { name };
+            match privilege::ALL.iter().find(|it| it.1 == name) {
+                Some((letter, _)) if kind.privileges().contains(*letter) => Ok(*letter),
+                None => fail!(SYNTAX, "unrecognized privilege type \"{name}\""),
+                _ => {
+                    let message = format!("invalid privilege type {name} for {noun}");
+                    Err(Error::new(INVALID_GRANT, message))
+                }
+            }
+        };
+        self.privileges.iter().map(letter).collect()
+    }
+
+    /// Returns the privileges and the options that each grantee gains or loses.
+    pub fn changes(&self, letters: &str) -> impl Iterator<Item = Grant> {
+        let (privileges, options) = match (self.is_granted, self.option.is_named) {
+            (true, false) => (letters, ""),
+            (false, true) => ("", letters),
+            _ => (letters, letters),
+        };
+        let change =
+            move |it: &u32| Grant { options: options.into(), ..Grant::new(*it, privileges) };
+        self.grantees.iter().map(change)
     }
 }
 
-/// Returns the letters of some privileges. No names stand for all.
-fn letters_of(names: &[String], target: &Target) -> Result<String> {
-    if names.is_empty() {
-        return Ok(target.kind.privileges().into());
+/// Returns the role in whose name the current one can pass on most of some privileges, and those.
+fn best_grantor(names: &Namespace, object: &Properties, wanted: &str) -> (Option<u32>, String) {
+    let own = names.scope.role;
+    if names.has_rights_of(own, object.owner) {
+        return (None, wanted.into());
     }
-    let letter = |name: &String| {
-        let name = if name == "temp" { "temporary" } else { name };
-        match privilege::ALL.iter().find(|it| it.1 == name) {
-            Some((letter, _)) if target.kind.privileges().contains(*letter) => Ok(*letter),
-            None => fail!(SYNTAX, "unrecognized privilege type \"{name}\""),
-            _ => Err(Error::new(
-                INVALID_GRANT,
-                format!("invalid privilege type {name} for {}", target.noun),
-            )),
+    let mut best = (Some(own), String::new());
+    for role in [own].into_iter().chain(names.memberships(own, true)) {
+        let has_option = |letter: &char| {
+            let mut grants = object.grants.iter().flatten();
+            grants.any(|it| it.grantee == role && it.options.contains(*letter))
+        };
+        let letters = String::from_iter(wanted.chars().filter(has_option));
+        if letters.len() > best.1.len() {
+            best = (Some(role), letters);
         }
-    };
-    names.iter().map(letter).collect()
+    }
+    best
+}
+
+/// Removes privileges or options, and then the grants that have lost their basis.
+fn revoke(
+    names: &Namespace,
+    object: &mut Properties,
+    kind: Securable,
+    change: &Grant,
+    cascades: bool,
+) -> Result<()> {
+    let had_option = |it: &char| names.may_grant(change.grantee, object, *it);
+    let mut lost = String::from_iter(change.options.chars().filter(had_option));
+    object.change(kind, change, false);
+    lost.retain(|it| !names.may_grant(change.grantee, object, it));
+    for grant in object.effective_grants(kind) {
+        if grant.grantor == Some(change.grantee)
+            && grant.privileges.contains(|it| lost.contains(it))
+        {
+            if !cascades {
+                let error = error!(DEPENDENT_OBJECTS, "dependent privileges exist");
+                return Err(error.with_hint("Use CASCADE to revoke them too."));
+            }
+            let dependent = Grant { privileges: lost.clone(), options: lost.clone(), ..grant };
+            revoke(names, object, kind, &dependent, true)?;
+        }
+    }
+    Ok(())
+}
+
+/// Fails if a grantor has an option only through the role to which it would give that. The two
+/// could otherwise keep it after a REVOKE.
+fn check_no_circle(
+    names: &Namespace,
+    object: &Properties,
+    kind: Securable,
+    change: &Grant,
+) -> Result<()> {
+    let Some(grantor) = change.grantor else { return Ok(()) };
+    let mut rest = object.clone();
+    for grant in object.effective_grants(kind).iter().filter(|it| it.grantee == change.grantee) {
+        revoke(names, &mut rest, kind, grant, true)?;
+    }
+    if !change.options.chars().all(|it| names.may_grant(grantor, &rest, it)) {
+        let message = "grant options cannot be granted back to your own grantor";
+        return Err(Error::new(INVALID_GRANT, message));
+    }
+    Ok(())
 }

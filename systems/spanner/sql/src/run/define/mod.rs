@@ -7,6 +7,7 @@ mod composites;
 mod constraint;
 mod create;
 mod databases;
+mod default_grants;
 mod drop;
 mod grants;
 mod index;
@@ -17,6 +18,7 @@ mod methods;
 mod objects;
 mod partitions;
 mod places;
+mod policies;
 mod references;
 mod roles;
 mod routine_uses;
@@ -59,6 +61,9 @@ impl Context {
                 self.edit().header.version = version + 1;
                 self.check_session()?;
                 self.ask_for_old_nodes().await?;
+                if let Some(feature) = feature_of_release_5(definition) {
+                    self.transaction.require_release_5(feature).await?;
+                }
                 let before = self.before_alteration(definition);
                 let catalog = self.catalog();
                 let mark = self.transaction.buffer.mark();
@@ -69,6 +74,7 @@ impl Context {
                 if let Some(before) = before {
                     self.respell_routine_uses(&before)?;
                 }
+                self.grant_defaults(&catalog);
                 self.inherit_triggers()?;
                 self.check_temporary_references()?;
                 self.check_tables_in_use(&catalog, mark)?;
@@ -185,7 +191,9 @@ impl Context {
             Definition::Comment { target, text } => self.comment(target, text.clone()),
             Definition::Routine(definition) => Box::pin(self.define_routine(definition)).await,
             Definition::Trigger(definition) => self.define_trigger(definition),
+            Definition::Policy(definition) => Box::pin(self.define_policy(definition)).await,
             Definition::Grant(grant) => self.grant(grant),
+            Definition::DefaultGrant(grant) => self.alter_default_grants(grant),
             Definition::GrantRoles { roles, members, is_granted } => {
                 self.grant_roles(roles, members, *is_granted)
             }
@@ -460,7 +468,31 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::CreateMaterializedView(view) => std::slice::from_ref(&view.name),
         Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => subjects(inner),
         Definition::Grant(grant) => &grant.names,
+        Definition::Policy(policy) => std::slice::from_ref(&policy.table),
         _ => &[],
+    }
+}
+
+/// Names the feature of a definition that would make release 4 refuse the catalog.
+fn feature_of_release_5(definition: &Definition) -> Option<&'static str> {
+    let forces = |it: &ast::Alteration| matches!(it, ast::Alteration::ForceRowSecurity(true));
+    match definition {
+        Definition::Policy(it) if matches!(it.action, ast::PolicyAction::Create { .. }) => {
+            Some("a policy")
+        }
+        Definition::Alter { alterations, .. } if alterations.iter().any(forces) => {
+            Some("FORCE ROW LEVEL SECURITY")
+        }
+        Definition::DefaultGrant(_) => Some("ALTER DEFAULT PRIVILEGES"),
+        Definition::Grant(it) if it.is_granted && it.option.is_named => Some("GRANT OPTION"),
+        Definition::Routine(routine)
+            if let ast::RoutineDefinition::Grant(it) = &**routine
+                && it.is_granted
+                && it.option.is_named =>
+        {
+            Some("GRANT OPTION")
+        }
+        _ => None,
     }
 }
 

@@ -58,6 +58,7 @@ impl SessionState {
         for (object, domain) in domains(&after) {
             self.set_domain(object.oid, Domain::from_table(respell_all(&domain.as_table())?))?;
         }
+        self.rewrite_policies(before, |query| respell(StoredText::View(query)))?;
         self.refuse_broken_views(before, &views)
     }
 }
@@ -82,6 +83,8 @@ impl Context {
                 let current = self.namespace();
                 let views = current.queries().filter(|it| referent.is_in(StoredText::View(it)));
                 self.drop_views(&Vec::from_iter(views), &referent.title(), cascades).await?;
+                let refers = |query: &View| referent.is_in(StoredText::View(query));
+                self.drop_policies(before, refers, &referent.title(), cascades)?;
                 for oid in self.namespace().tables().map(|it| it.oid) {
                     self.drop_expressions(&*self.table(oid)?, referent, cascades).await?;
                 }

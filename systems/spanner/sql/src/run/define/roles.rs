@@ -3,6 +3,7 @@
 use spanner_syntax::ast::{Alteration, Name, ObjectKind, RoleFlag, RoleName, RoleOption};
 use spanner_values::{Error, Result, Type, code, error, fail};
 
+use super::default_grants::is_in_default_grants;
 use crate::catalog::{
     ALL_DATABASES, Class, DATABASE_OWNER, FIRST_OID, Kind, Object, Properties, Role, SUPERUSER,
     Securable, privilege,
@@ -94,14 +95,21 @@ impl SessionState {
         let relations =
             catalog.relations.values().map(|it| (it.noun(), it.identity().0, it.properties()));
         let objects = catalog.objects.values().map(|it| (it.noun(), &*it.name, &it.properties));
+        let mut policies = catalog.tables().flat_map(|it| &it.policies);
+        let mut detail = None;
         if let Some((noun, name, _)) = relations.chain(objects).find(|it| it.2.mentions(role.oid)) {
+            detail = Some(format!("It owns {noun} {name}, or has privileges on it."));
+        } else if let Some(policy) = policies.find(|it| it.roles.contains(&role.oid)) {
+            detail = Some(format!("Policy {} applies to it.", policy.name));
+        } else if is_in_default_grants(&catalog, role.oid) {
+            detail = Some("Default privileges name it.".into());
+        }
+        if let Some(detail) = detail {
             let error = error!(
                 DEPENDENT_OBJECTS,
                 "role \"{}\" cannot be dropped because some objects depend on it", role.name
             );
-            return Err(
-                error.with_detail(format!("It owns {noun} {name}, or has privileges on it."))
-            );
+            return Err(error.with_detail(detail));
         }
         for member in catalog.objects.values() {
             if member.role().is_some_and(|it| it.member_of.contains(&role.oid)) {
@@ -359,7 +367,7 @@ impl SessionState {
         })
     }
 
-    fn edit_role(&mut self, oid: u32, change: impl FnOnce(&mut Role)) {
+    pub(super) fn edit_role(&mut self, oid: u32, change: impl FnOnce(&mut Role)) {
         self.edit_object(oid, |object| {
             if let Kind::Role(role) = &mut object.kind {
                 change(role);

@@ -11,7 +11,7 @@ use crate::bind::{
     Binder, StoredText, analyze_body, condition_columns, condition_reads, neutral_environment,
 };
 use crate::catalog::{
-    Catalog, Column, FIRST_OID, Kind, Namespace, Object, Table, Trigger, TypeOid,
+    Catalog, Column, FIRST_OID, Kind, Namespace, Object, Table, Trigger, TypeOid, View,
 };
 use crate::run::SessionState;
 
@@ -171,7 +171,15 @@ impl SessionState {
                     .with_hint(format!("Drop the view \"{}\" first.", view.name)));
             }
         }
-        Ok(())
+        let is_captured = |query: &View| {
+            let [old, new] = [before, &after].map(|it| StoredText::View(query).analyze(it));
+            old.is_valid
+                && (!new.is_valid || new.literals.refers_to(oid) != old.literals.refers_to(oid))
+        };
+        self.refuse_policies(
+            |query| query.text.to_ascii_lowercase().contains(&name) && is_captured(query),
+            "a function that changes the meaning of a policy",
+        )
     }
 }
 

@@ -318,8 +318,9 @@ impl SessionState {
             noun: it.noun(),
             name: it.name.clone(),
         };
-        let targets = objects.iter().map(target).collect();
-        self.change_grants(targets, &grant.privileges, &grant.grantees, grant.is_granted)
+        let request =
+            self.grant_request(&grant.privileges, &grant.grantees, grant.is_granted, grant.option)?;
+        objects.iter().try_for_each(|it| self.change_grants(&target(it), &request))
     }
 
     /// Returns the routine that has a schema, a name, and the inputs of another.

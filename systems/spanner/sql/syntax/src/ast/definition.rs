@@ -4,6 +4,7 @@ use spanner_values::Type;
 
 use super::name::{Name, TypeName, UserType};
 use super::partition::{PartitionBound, PartitionStrategy};
+use super::policy::PolicyDefinition;
 use super::query::{Expr, Order, Query};
 use super::routine::{RoutineDefinition, TriggerChoice, TriggerDefinition};
 
@@ -127,6 +128,9 @@ pub enum Definition {
         members: Vec<RoleName>,
         is_granted: bool,
     },
+    Policy(Box<PolicyDefinition>),
+    /// ALTER DEFAULT PRIVILEGES.
+    DefaultGrant(Box<DefaultGrant>),
 }
 
 #[derive(Clone, Debug)]
@@ -178,6 +182,29 @@ pub struct Grant {
     pub is_of_schemas: bool,
     pub names: Vec<Name>,
     pub grantees: Vec<RoleName>,
+    pub option: GrantOption,
+}
+
+/// The clauses of GRANT or REVOKE about the right to pass on a privilege.
+#[derive(Clone, Copy, Debug)]
+pub struct GrantOption {
+    /// WITH GRANT OPTION, or GRANT OPTION FOR.
+    pub is_named: bool,
+    pub cascades: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct DefaultGrant {
+    /// The creators of the objects. None stands for the current role.
+    pub roles: Vec<RoleName>,
+    pub schemas: Vec<String>,
+    /// The kind of the objects, with its code in `defaclobjtype`.
+    pub kind: char,
+    pub is_granted: bool,
+    /// They are empty for ALL.
+    pub privileges: Vec<String>,
+    pub grantees: Vec<RoleName>,
+    pub option: GrantOption,
 }
 
 #[derive(Clone, Debug)]
@@ -374,6 +401,7 @@ pub enum Alteration {
         name: Option<String>,
         value: Option<String>,
     },
+    ForceRowSecurity(bool),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

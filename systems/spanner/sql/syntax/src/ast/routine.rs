@@ -114,6 +114,7 @@ pub struct RoutineGrant {
     /// The schemas of ALL FUNCTIONS IN SCHEMA.
     pub schemas: Vec<String>,
     pub grantees: Vec<RoleName>,
+    pub option: super::definition::GrantOption,
 }
 
 /// A kind of statement that fires triggers.

@@ -29,6 +29,7 @@ const OF_SESSION: &[(&str, &str)] = &[
     ("obj_description", "oid: text"),
     ("obj_description shobj_description", "oid name: text"),
     ("col_description", "oid int4: text"),
+    ("row_security_active", "oid: bool, text: bool"),
     ("acldefault", "char oid: _aclitem"),
     ("pg_get_function_result pg_get_function_arguments pg_get_functiondef", "oid: text"),
     ("pg_get_function_identity_arguments pg_get_function_sqlbody", "oid: text"),
