@@ -208,6 +208,9 @@ pub struct ForeignKey {
     /// The parent, or those of its partitions, whose changes it ignores for the same reason.
     #[serde(skip_serializing_if = "is_default")]
     pub disabled_parents: Vec<u32>,
+    /// Whether it links a `char(n)` with another type of strings. Release 4 would miss such rows.
+    #[serde(skip_serializing_if = "is_default")]
+    pub mixes_padding: bool,
 }
 
 /// The moment at which a constraint is checked.

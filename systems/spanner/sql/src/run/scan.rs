@@ -330,6 +330,9 @@ impl Context {
         row: &[Value],
         has_scan_layout: bool,
     ) -> Result<Vec<Cursor>> {
+        if path.index.as_ref().is_some_and(|it| it.is_of_addresses()) {
+            return Box::pin(self.address_cursors(table, path, row)).await;
+        }
         let mut prefixes = vec![index_prefix(table, path.index.as_ref().map_or(0, |it| it.number))];
         for wanted in &path.equal {
             let values = match self.key_values(wanted, row).await {

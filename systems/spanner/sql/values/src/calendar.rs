@@ -18,7 +18,7 @@ pub(crate) const WEEKDAYS: &str = "Sunday Monday Tuesday Wednesday Thursday Frid
 
 /// The common abbreviations of zones, with their hours east of UTC. PostgreSQL reads each as a
 /// fixed offset, also where IANA has a zone of that name.
-const ABBREVIATIONS: [(&str, i64); 16] = [
+pub(crate) const ABBREVIATIONS: [(&str, i64); 16] = [
     ("pst", -8),
     ("pdt", -7),
     ("mst", -7),
