@@ -90,6 +90,9 @@ impl Binder<'_> {
         let (fields, returns_columns) = self.within(|binder| {
             binder.add_destination(to, alias)?;
             binder.add_own_table_oid(to, alias);
+            if !to.is_view() {
+                binder.add_xmax(alias);
+            }
             Ok((binder.returning(change)?, binder.reads_destination(to)))
         })?;
         let has_late_currval = self.sequence_calls.reads > reads;

@@ -308,19 +308,12 @@ impl Binder<'_> {
             }
             return self.system_table(table, alias);
         }
-        let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
-            it == "pg_catalog" || it == "information_schema"
-        });
-        match self.names.clone().find(name) {
-            Ok((relation, oid)) if relation.oid() == oid => {
+        match self.names.clone().find(name)? {
+            (relation, oid) if relation.oid() == oid => {
                 self.note_name(name, oid, !has_alias);
                 self.user_relation(relation, alias, name.is_only)
             }
-            Ok(_) => fail!(WRONG_OBJECT, "\"{}\" is an index", name.name),
-            Err(_) if is_system => {
-                Err(Error::unsupported(format!("the system table {}", name.name)))
-            }
-            Err(error) => Err(error),
+            _ => fail!(WRONG_OBJECT, "\"{}\" is an index", name.name),
         }
     }
 

@@ -36,6 +36,7 @@ mod select;
 mod sequence_calls;
 mod spelling;
 mod system;
+mod system_views;
 mod type_calls;
 mod types;
 mod user_types;
@@ -63,7 +64,7 @@ pub use derivation::without_collate;
 pub use literals::{Literals, check_stored_constant, neutral_environment};
 pub use matrices::MatrixCalls;
 pub use parameters::SecondUse;
-pub use policy_text::{policy_condition, policy_query, show_policy};
+pub use policy_text::{policy_condition, policy_query, show_policy, without_alias};
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
 pub use spelling::{Analysis, StoredText, show_expression, spell_view};
 pub use type_calls::TypeCall;
@@ -90,6 +91,8 @@ struct Level {
     renamed_views: Vec<String>,
     /// The aliases of the tables, each with its `tableoid`.
     table_oids: Vec<(String, Expr)>,
+    /// The columns `ctid` and `xmax`, each with the alias of its table.
+    system_columns: Vec<(String, Field)>,
     /// The fields that need no qualifier, in the order of `*`.
     fields: Vec<Field>,
     /// For each column of the wide row, whether an expression reads it.
@@ -473,6 +476,9 @@ impl<'a> Binder<'a> {
                 }
                 (Some(_), Some(_), _) => {
                     fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous")
+                }
+                (None, ..) if let Some(field) = level.system_column(table, name)? => {
+                    return Ok(self.reach(depth, field));
                 }
                 (None, _, Some(table)) => {
                     return Err(self.no_column(name, &format!("{table}.{name}")));

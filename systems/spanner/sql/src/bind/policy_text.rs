@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use spanner_values::{Deparser, Expr};
+use spanner_values::{Deparser, Expr, quote_name};
 
+use super::spelling::{Renamed, spelled_text};
 use super::{Binder, neutral_environment, show_expression, spell_view};
 use crate::catalog::{Namespace, Table, View};
 
@@ -22,6 +23,18 @@ pub fn policy_query(names: &Namespace, table: u32, condition: &str) -> View {
 pub fn policy_condition(names: &Namespace, table: u32, query: &str) -> Option<String> {
     let rest = query.strip_prefix(BEFORE_CONDITION)?.strip_suffix(&names.name_of(table)?)?;
     rest.strip_suffix(AFTER_CONDITION).map(String::from)
+}
+
+/// Returns a query of a condition without the alias that its table has got from a rename. The
+/// caller checks it: a whole row keeps its old name.
+pub fn without_alias(
+    stored: &Arc<Namespace>,
+    query: &View,
+    old: &str,
+    new: &str,
+) -> Option<String> {
+    let text = spelled_text(stored, query, Some(Renamed::Alias(new.into())))?;
+    text.strip_suffix(&quote_name(old)).map(|it| it.trim_end().into())
 }
 
 /// Returns a stored condition as a session sees it. One with a subquery stays as it was written.

@@ -11,7 +11,7 @@ use super::Binder;
 use super::from::query_of;
 use super::literals::neutral_environment;
 use super::select::column_name;
-use super::spelling::spelled_text;
+use super::spelling::{Renamed, spelled_text};
 use crate::catalog::{Namespace, View};
 
 /// Returns the text of a view after the rename of a column with an origin. The caller checks it: a
@@ -23,7 +23,7 @@ pub fn with_renamed_column(
     name: &str,
 ) -> Option<String> {
     let spelled = View { text: spelled_text(stored, view, None)?, ..view.clone() };
-    let renamed = spelled_text(stored, &spelled, Some((origin, name.into())))?;
+    let renamed = spelled_text(stored, &spelled, Some(Renamed::Column(origin, name.into())))?;
     let outputs = |text| Some(select_lists(text).ok()?.into_iter().flat_map(|(_, list)| list));
     let mut edits = Vec::new();
     for (old, new) in outputs(&spelled.text)?.zip(outputs(&renamed)?) {

@@ -14,6 +14,9 @@ use super::{AliasedTable, Binder};
 use crate::catalog::{Namespace, Table, View};
 use crate::logical::Field;
 
+/// The depth of the names of a view's own query.
+const OUTERMOST_QUERY: usize = 1;
+
 /// The replacements in one text.
 pub(super) struct Spelling {
     text: String,
@@ -21,8 +24,15 @@ pub(super) struct Spelling {
     offsets: Vec<usize>,
     /// The new texts, by the first byte that each replaces and the byte after its last.
     edits: BTreeMap<(usize, usize), String>,
-    /// The origin and the new name of a column that is being renamed.
-    renamed: Option<((u32, i16), String)>,
+    renamed: Option<Renamed>,
+}
+
+/// Something that gets a new name in the qualified columns of a text.
+pub(super) enum Renamed {
+    /// The column with this origin.
+    Column((u32, i16), String),
+    /// The only table of the outermost query.
+    Alias(String),
 }
 
 /// A text of the catalog, which is written for [`Namespace::stored`].
@@ -99,11 +109,11 @@ pub fn spell_view(names: &Arc<Namespace>, view: &View) -> String {
     }
 }
 
-/// Returns the spelled text of a valid view. Its qualified uses of a column get a new name.
+/// Returns the spelled text of a valid view. Its qualified columns may get a new name.
 pub(super) fn spelled_text(
     stored: &Arc<Namespace>,
     view: &View,
-    renamed: Option<((u32, i16), String)>,
+    renamed: Option<Renamed>,
 ) -> Option<String> {
     let environment = neutral_environment(stored.clone());
     let mut binder = Binder::new(stored, &environment);
@@ -162,7 +172,7 @@ impl Binder<'_> {
         }
     }
 
-    /// Replaces the last part of a qualified name, if it means the column that is being renamed.
+    /// Replaces the part of a qualified name that is being renamed.
     pub(super) fn spell_renamed_column(
         &mut self,
         position: u32,
@@ -170,19 +180,26 @@ impl Binder<'_> {
         table: &str,
         field: &Field,
     ) {
-        let Some(spelling @ Spelling { renamed: Some((origin, name)), .. }) = &self.spelling else {
+        let Some(spelling @ Spelling { renamed: Some(renamed), text, .. }) = &self.spelling else {
             return;
         };
+        let next = |end: usize| end..end + spanner_syntax::token_length(&text[end..]);
+        let first = spelling.token_at(position);
+        let mut last = first.clone();
+        while text[next(last.end)].trim() == "." {
+            last = next(next(last.end).end);
+        }
         // The field of a subquery has the origin of its column too.
-        let stored = &self.levels[depth].table_oids;
-        if field.origin == *origin && stored.iter().any(|(alias, _)| alias == table) {
-            let text = &spelling.text;
-            let next = |end: usize| end..end + spanner_syntax::token_length(&text[end..]);
-            let mut last = spelling.token_at(position);
-            while text[next(last.end)].trim() == "." {
-                last = next(next(last.end).end);
+        let is_stored = self.levels[depth].table_oids.iter().any(|(alias, _)| alias == table);
+        let is_taken = |name| self.levels[depth + 1..].iter().any(|it| it.table(name).is_some());
+        match renamed {
+            Renamed::Column(origin, name) if field.origin == *origin && is_stored => {
+                self.replace(last, quote_name(name))
             }
-            self.replace(last, quote_name(name));
+            Renamed::Alias(name) if depth == OUTERMOST_QUERY && !is_taken(name) => {
+                self.replace(first.start..last.start, format!("{}.", quote_name(name)))
+            }
+            _ => {}
         }
     }
 

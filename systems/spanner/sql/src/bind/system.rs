@@ -1,12 +1,35 @@
-//! The system's tables in FROM, and the column `tableoid`.
+//! The system's tables in FROM, and the columns `tableoid`, `ctid` and `xmax`.
+//!
+//! `ctid` is the key of a row as a `bytea`. `xmax` exists only in RETURNING of an INSERT, where it
+//! is 0 for a new row and 1 for one that ON CONFLICT has updated.
 
 use spanner_syntax::ast::Alias;
 use spanner_values::{Error, Expr, Result, Type, fail, overloads};
 
-use super::Binder;
 use super::from::stored_fields;
+use super::{Binder, Level};
 use crate::catalog::{SystemTable, Table};
-use crate::logical::{Field, FromItem, Query, Source, Typed};
+use crate::logical::{Field, FromItem, Query, Source, Typed, row_address};
+
+/// The number of `ctid` in `attnum`.
+const CTID_NUMBER: i16 = -1;
+
+impl Level {
+    /// Returns the column `ctid` or `xmax` of one of its tables, if a name means it.
+    pub(super) fn system_column(&self, table: Option<&str>, name: &str) -> Result<Option<Field>> {
+        let mut found = self.system_columns.iter().filter(|(alias, field)| {
+            field.name == name && table.is_none_or(|it| it == alias) && self.table(alias).is_some()
+        });
+        match (found.next(), found.next()) {
+            (None, _) => Ok(None),
+            (_, Some(_)) => fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous"),
+            _ if name == "ctid" && self.clause == Some("RETURNING") => {
+                Err(Error::unsupported("ctid in RETURNING"))
+            }
+            (Some((_, field)), None) => Ok(Some(field.clone())),
+        }
+    }
+}
 
 impl Binder<'_> {
     /// Adds a table of the system. The column after its own is `tableoid`, which `*` leaves out.
@@ -24,24 +47,39 @@ impl Binder<'_> {
         }
         self.footprint.reads_catalog = true;
         self.footprint.has_system_table = true;
+        self.declare_rows(alias, table.oid);
+        if let Some(item) = self.system_view(table, alias)? {
+            return Ok(item);
+        }
         let mut fields = stored_fields(table.oid, &table.columns);
         for (place, function) in &table.computed {
             let call = Expr::Call(&overloads(function)[0], vec![Expr::Column(*place)]);
             fields[*place].value.expr = call;
         }
-        self.declare_rows(alias, table.oid);
         let columns = self.add_fields(alias, fields, table.columns.len() + 1)?;
         self.level().table_oids.push((alias.name.clone(), Expr::Column(columns.end - 1)));
         Ok(FromItem::new(Source::Query(Query::System(table)), columns))
     }
 
-    /// Lets a stored table have `tableoid`, which is the start of the key in this column.
+    /// Lets a stored table have `ctid`, the key in this column, and `tableoid`, its start.
     pub(super) fn add_table_oid(&mut self, table: &Table, alias: &Alias, key: usize) {
+        let mut field = Field::new("ctid", Typed::new(row_address(key), Type::Bytea));
+        field.origin = (table.oid, CTID_NUMBER);
+        self.level().system_columns.push((alias.name.clone(), field));
         // Earlier releases let a column take the name.
         if table.columns.iter().all(|it| it.name != "tableoid") {
             let oid = Expr::Call(&overloads("key/table")[0], vec![Expr::Column(key)]);
             self.level().table_oids.push((alias.name.clone(), oid));
         }
+    }
+
+    /// Lets the table of an INSERT have `xmax`. An upsert puts it after the key.
+    pub(super) fn add_xmax(&mut self, alias: &Alias) {
+        let level = self.level();
+        let choices = vec![Expr::Column(level.used.len()), Expr::Constant(0.into(), Type::Xid)];
+        level.used.push(false);
+        let field = Field::new("xmax", Typed::new(Expr::Coalesce(choices), Type::Xid));
+        level.system_columns.push((alias.name.clone(), field));
     }
 
     /// Returns the column `tableoid` of a table in the innermost query, if a name means it.

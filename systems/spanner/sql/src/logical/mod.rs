@@ -7,6 +7,7 @@
 //! - A *predicate* is one operand of the ANDs at the top of a condition.
 //! - A *slot* holds a value or rows that one part of a running statement passes to another.
 
+mod address;
 mod change;
 mod family;
 mod field;
@@ -17,6 +18,7 @@ pub mod predicates;
 mod rules;
 mod select;
 
+pub use address::row_address;
 pub use change::{
     Action, Arbiters, Change, CommonChange, Conflict, Merge, MergeClause, PolicyChecks, RowCheck,
     no_arbiter,

@@ -20,7 +20,8 @@ use spanner_values::{Comparison, Expr};
 
 use crate::logical::predicates::{may_fail, simplify};
 use crate::logical::{
-    Change, FromClause, JoinTree, LogicalPlan, Query, Source, Subquery, SubqueryKind, Work,
+    Change, FromClause, IndexRule, JoinTree, LogicalPlan, Query, Source, Subquery, SubqueryKind,
+    Work, row_address,
 };
 
 pub fn statement(plan: &mut LogicalPlan) {
@@ -99,7 +100,22 @@ fn join_tree(tree: &mut JoinTree, pushed: Vec<Expr>, used: &[bool]) {
     pushdown::push_predicates(tree);
     for item in &mut tree.items {
         match &mut item.source {
-            Source::Table(_) => {}
+            Source::Table(source) => {
+                let key = item.columns.end - 1;
+                let seeks_address = |predicate: &Expr| match predicate {
+                    Expr::Compare(Comparison::Equal, pair) | Expr::Any(_, _, pair) => {
+                        pair.contains(&row_address(key))
+                    }
+                    _ => false,
+                };
+                let all = item.on.iter().flatten().chain(&item.predicates);
+                if used[key]
+                    && source.family.is_none()
+                    && all.chain(&tree.predicates).any(seeks_address)
+                {
+                    source.indexes.push(IndexRule::of_addresses(source.table.columns.len()));
+                }
+            }
             Source::Query(inner) => {
                 if let Query::Select(select) = inner {
                     pruning::prune_outputs(select, &used[item.columns.clone()]);

@@ -102,7 +102,7 @@ impl Context {
         }
         let mut rows = self.candidates(child, key, departures.keys()).await?;
         while let Some(mut row) = rows.next(self).await? {
-            let old = pick(&row, &key.columns);
+            let old = self.parent_values(key, pick(&row, &key.columns))?;
             let Some(target) = departures.get(&old) else { continue };
             if key.action(target.is_some()) == 'r' {
                 return Err(self.orphan_error(parent, child, key, &old));

@@ -99,7 +99,8 @@ impl Context {
                 claims.vacated.extend(keys.into_iter().filter(|key| !taken.contains(key)));
             }
             claims.taken.extend(taken);
-            self.add_returned((writer, change), &[], &mut returned).await?;
+            let xmax = [i32::from(is_update).into()];
+            self.add_returned((writer, change), &xmax, &mut returned).await?;
         }
         Ok(returned)
     }

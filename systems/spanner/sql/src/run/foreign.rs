@@ -77,10 +77,13 @@ impl Context {
         table: &Arc<Table>,
         key: &ForeignKey,
         side: Side,
-        values: BTreeSet<Row>,
+        mut values: BTreeSet<Row>,
     ) -> Result<()> {
         if values.is_empty() {
             return Ok(());
+        } else if key.mixes_padding {
+            let converted = values.into_iter().map(|it| self.parent_values(key, it));
+            values = converted.collect::<Result<_>>()?;
         }
         let missing = self.missing(key, values).await?;
         // A cascade within the table may have changed the row again.
@@ -319,6 +322,17 @@ impl Context {
         Ok(latest)
     }
 
+    /// Converts the values of a foreign key to the types of its parent, in which it compares them.
+    pub(super) fn parent_values(&self, key: &ForeignKey, mut values: Row) -> Result<Row> {
+        if key.mixes_padding {
+            let parent = self.transaction.snapshot.catalog.table(key.parent)?;
+            for (value, column) in values.iter_mut().zip(&key.parent_columns) {
+                *value = with_padding_of(value, parent.columns[*column].ty());
+            }
+        }
+        Ok(values)
+    }
+
     /// Returns a row whose foreign key has one of these values.
     async fn first_child(
         &mut self,
@@ -328,7 +342,7 @@ impl Context {
     ) -> Result<Option<Row>> {
         let mut rows = self.candidates(table, key, values.iter()).await?;
         while let Some(row) = rows.next(self).await? {
-            if values.contains(&pick(&row, &key.columns)) {
+            if values.contains(&self.parent_values(key, pick(&row, &key.columns))?) {
                 return Ok(Some(row));
             }
         }
@@ -348,13 +362,16 @@ impl Context {
             return Ok(Stream::default());
         }
         let predicate = |(at, column): (usize, &usize)| {
-            let among: BTreeSet<Value> = values.iter().map(|it| it[at].clone()).collect();
-            Expr::Any(
-                Comparison::Equal,
-                true,
-                [Expr::Column(*column), Expr::Constant(Vec::from_iter(among).into(), Type::Any)]
-                    .into(),
-            )
+            let mut ty = table.columns[*column].ty();
+            let mut own = Expr::Column(*column);
+            // A string with any number of trailing spaces refers to a `char(n)`.
+            if ty != Type::Bpchar && values.iter().any(|it| matches!(it[at], Value::Padded(_))) {
+                own = Expr::Cast(ty, Type::Bpchar, own.into());
+                ty = Type::Bpchar;
+            }
+            let among = BTreeSet::from_iter(values.iter().map(|it| with_padding_of(&it[at], ty)));
+            let among = Expr::Constant(Vec::from_iter(among).into(), Type::Any);
+            Expr::Any(Comparison::Equal, true, [own, among].into())
         };
         let (predicates, width) =
             (key.columns.iter().enumerate().map(predicate).collect(), table.columns.len() + 1);
@@ -497,6 +514,15 @@ fn new_references(key: &ForeignKey, changes: &[RowChange]) -> BTreeSet<Row> {
 /// Returns whether a key is gone or replaced, if only by another spelling, as 1.0 by 1.00.
 fn is_changed(old: &Row, new: Option<&Row>) -> bool {
     new.is_none_or(|new| old.iter().zip(new).any(|(a, b)| !a.is_identical(b)))
+}
+
+/// Converts between a `char(n)` and another string, if a value is not of this type.
+fn with_padding_of(value: &Value, ty: Type) -> Value {
+    match value {
+        Value::Text(text) if ty == Type::Bpchar => Value::Padded(text.clone()),
+        Value::Padded(text) if ty != Type::Bpchar => text.trim_end_matches(' ').into(),
+        _ => value.clone(),
+    }
 }
 
 /// Returns the values of some columns.

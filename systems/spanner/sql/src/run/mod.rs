@@ -10,6 +10,7 @@
 //! routines are one stage.
 
 mod actions;
+mod addresses;
 mod advisory;
 mod analyze;
 mod backends;

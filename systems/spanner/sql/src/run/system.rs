@@ -6,6 +6,7 @@ use super::Context;
 use crate::catalog::{Class, Namespace, Relation, Scope, index_prefix, privilege};
 use crate::logical::predicates::{sought_value, stored_column};
 use crate::plan::SystemScan;
+use crate::statistics::PlanBasis;
 use crate::store::{Access, Cursor, prefix_span};
 use crate::system::{self, SessionView, Sought};
 
@@ -72,6 +73,12 @@ impl Context {
                 let (value, is_called) = self.sequence_state(oid).await?;
                 is_called.then_some(value).into()
             }
+            "pg_stat_get_live_tuples" => {
+                self.database.statistics.rows(oid).map(|it| it as i64).into()
+            }
+            "pg_stat_get_null_fraction" | "pg_stat_get_distinct_values" => {
+                self.column_estimate(name, oid, arguments[1].int()).into()
+            }
             "pg_database_size" => {
                 self.count_bytes(database_prefixes(&names, &arguments[0])?).await?
             }
@@ -80,6 +87,25 @@ impl Context {
                 None => Value::Null,
             },
             _ => system::call(name, arguments, &names, &self.settings, self.current_user())?,
+        })
+    }
+
+    /// Returns `null_frac` or `n_distinct` of a column, if the role may read all its values.
+    fn column_estimate(&self, function: &str, oid: u32, number: i64) -> Option<f64> {
+        let names = self.namespace();
+        let role = names.scope.role;
+        names
+            .check_relation(role, names.catalog.relations.get(&oid)?, &[privilege::SELECT])
+            .ok()?;
+        let table = PlanBasis::new(&self.database.statistics).read(oid)?;
+        if table.rows < 1.0 || names.has_policies_for(role, names.catalog.table(oid).ok()?) {
+            return None;
+        }
+        let column = table.columns.get(usize::try_from(number - 1).ok()?)?;
+        Some(if function == "pg_stat_get_null_fraction" {
+            column.nulls / table.rows
+        } else {
+            column.distinct
         })
     }
 

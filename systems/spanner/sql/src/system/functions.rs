@@ -8,7 +8,9 @@ use super::definitions::{
 };
 use super::objects::{class_of, comment};
 use super::privileges::{default_acl, find_relation, has_privilege};
-use super::{Names, classes, constraints, partitions, routines, triggers, view_lines};
+use super::{
+    Names, classes, constraints, partitions, relations, routines, standard, triggers, view_lines,
+};
 use crate::catalog::layout::{self, class};
 use crate::catalog::{FIRST_OID, Procedure, Relation, Table, TypeOid};
 use crate::settings::Settings;
@@ -78,6 +80,10 @@ pub fn call(
         ("row_security_active", [table]) => {
             let table = names.catalog.table(find_relation(names, table)?);
             table.is_ok_and(|it| names.has_policies_for(names.scope.role, it)).into()
+        }
+        ("pg_relation_is_updatable", _) => standard::possible_changes(names, oid).into(),
+        ("pg_index_column_has_property", [_, number, property]) => {
+            relations::index_property(names, oid, number.int(), property.text()).into()
         }
         ("acldefault", [kind, owner]) => default_acl(names, kind.text(), owner.int() as u32)?,
         ("pg_identify_object", [_, object, number]) => {

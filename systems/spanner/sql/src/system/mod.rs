@@ -2,7 +2,12 @@
 //!
 //! # Differences from PostgreSQL
 //!
-//! - The tables of policies, publications, foreign data, text search and large objects are empty.
+//! - The tables of publications, foreign data, text search and large objects are empty. So are
+//!   those of operators, aggregates, `pg_statistic`, and `sql_features` with its relatives.
+//! - The counters of the statistics views are NULL, apart from `numbackends`. `n_live_tup` and
+//!   `pg_stats` have the estimates of the node's planner, once that has any.
+//! - A column of the type `pg_lsn`, `anyarray` or of extended statistics has the type `text` or
+//!   `text[]`. None has a value.
 //! - Settings have no descriptions, and `pg_cursors` lacks the portals of the protocol.
 //! - `pg_table_size` and its relatives count the committed keys and values of one replica, without
 //!   old versions.
@@ -40,6 +45,7 @@ mod sought;
 mod standard;
 mod triggers;
 mod types;
+mod usage;
 mod view_lines;
 
 pub use functions::call;
@@ -68,11 +74,6 @@ impl SystemTable {
             "pg_views" => relations::named_views(names),
             "pg_indexes" => relations::named_indexes(names, sought),
             "pg_sequences" => relations::named_sequences(names),
-            "pg_stat_all_tables" | "pg_statio_all_tables" => relations::counted_tables(names, true),
-            "pg_stat_user_tables" | "pg_statio_user_tables" => {
-                relations::counted_tables(names, false)
-            }
-            "pg_stat_all_indexes" | "pg_stat_user_indexes" => relations::counted_indexes(names),
             "pg_constraint" => constraints::rows(names, sought),
             "pg_depend" => dependencies::rows(names),
             "pg_type" => types::rows(names, sought),
@@ -118,6 +119,10 @@ impl SystemTable {
             "parameters" => routines::standard_parameters(names),
             "triggers" => triggers::standard_triggers(names),
             "check_constraints" => standard::checks(names),
+            "attributes" => standard::attributes(names),
+            "domains" => standard::domains(names),
+            "column_column_usage" => usage::of_generated_columns(names),
+            name if name.ends_with("_usage") => usage::of_queries(names, name),
             _ => Vec::new(),
         })
     }

@@ -9,7 +9,7 @@ use super::definitions::{index_definition, view_definition};
 use super::privileges::acl;
 use super::types::{HEAP, Storage, column_collation, method_oid, operator_class};
 use super::{Names, Sought, partitions};
-use crate::catalog::{Column, Index, Key, Table, privilege};
+use crate::catalog::{Column, Index, Key, Method, Table, privilege};
 
 pub fn classes(names: &Names, sought: &Sought) -> Vec<Row> {
     let with_keys = tables_with_triggers(names);
@@ -149,22 +149,22 @@ pub fn named_sequences(names: &Names) -> Vec<Row> {
     rows.collect()
 }
 
-/// Returns the tables of the views of statistics, which have no counters here.
-pub fn counted_tables(names: &Names, includes_system: bool) -> Vec<Row> {
-    let is_shown = |it: &Class| {
-        matches!(it.kind, "r" | "p" | "m") && (includes_system || it.relation.is_some())
-    };
-    let describe =
-        |it: Class| row![it.oid, names.catalog.object_name(it.properties.schema), it.name];
-    classes::all(names).filter(is_shown).map(describe).collect()
-}
-
-pub fn counted_indexes(names: &Names) -> Vec<Row> {
-    let rows = names.indexes().map(|(table, index)| {
-        let schema = names.catalog.object_name(table.properties.schema);
-        row![table.oid, index.oid, schema, &table.name, &index.name]
-    });
-    rows.collect()
+/// Answers `pg_index_column_has_property`.
+pub fn index_property(names: &Names, oid: u32, number: i64, property: &str) -> Option<bool> {
+    const DESCENDING: u8 = 1;
+    const NULLS_FIRST: u8 = 2;
+    let (_, index) = names.indexes().find(|it| it.1.oid == oid)?;
+    let (_, option) = index.keys.get(usize::try_from(number - 1).ok()?)?;
+    let is_ordered = index.method == Method::Btree;
+    Some(match property.to_ascii_lowercase().as_str() {
+        "asc" => is_ordered && option & DESCENDING == 0,
+        "desc" => is_ordered && option & DESCENDING != 0,
+        "nulls_first" => is_ordered && option & NULLS_FIRST != 0,
+        "nulls_last" => is_ordered && option & NULLS_FIRST == 0,
+        "orderable" | "search_array" | "search_nulls" => is_ordered,
+        "distance_orderable" | "returnable" => false,
+        _ => return None,
+    })
 }
 
 fn attribute(relation: u32, place: usize, column: &Column, is_inherited: bool) -> Row {

@@ -71,6 +71,7 @@ pub fn standard_parameters(names: &Names) -> Vec<Row> {
             row.extend(row![number, mode, (!parameter.name.is_empty()).then_some(&parameter.name)]);
             row.extend(standard_type(names, parameter.type_oid));
             row.push(if is_own { default(names, parameter).into() } else { Value::Null });
+            row.push(i32::to_string(&number).into());
             rows.push(row);
         }
     }
@@ -250,7 +251,7 @@ fn shown(names: &Names) -> impl Iterator<Item = (&Object, &Routine)> {
     all.filter(|it| is_shown(names, &it.0.properties, Securable::Routine))
 }
 
-fn specific_name(names: &Names, object: &Object) -> Row {
+pub fn specific_name(names: &Names, object: &Object) -> Row {
     let schema = names.catalog.object_name(object.properties.schema);
     row![database(names), schema, format!("{}_{}", object.name, object.oid)]
 }

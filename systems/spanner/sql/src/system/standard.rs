@@ -77,6 +77,35 @@ pub fn columns<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -> V
     rows
 }
 
+/// Returns the attributes of composite types.
+pub fn attributes(names: &Names) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for class in classes::of_users(names).filter(|it| it.kind == "c") {
+        for (place, it) in class.columns(names).iter().enumerate().filter(|it| !it.1.is_dropped) {
+            let mut row = path(names, class.properties, class.name);
+            row.extend(row![&it.name, place + 1]);
+            row.extend(standard_type(it));
+            row.extend(type_names(names, it).split_off(3));
+            row.push((place + 1).to_string().into());
+            rows.push(row);
+        }
+    }
+    rows
+}
+
+pub fn domains(names: &Names) -> Vec<Row> {
+    let rows = names.objects().filter_map(|object| {
+        let base = &object.domain()?.base;
+        let default = base.default.as_ref();
+        let mut row = path(names, &object.properties, &object.name);
+        row.extend(standard_type(base));
+        row.push(default.map(|it| expression(names, &Table::default(), it, false)).into());
+        row.extend(type_names(names, base).split_off(3));
+        Some(row)
+    });
+    rows.collect()
+}
+
 pub fn views(names: &Names) -> Vec<Row> {
     let views = shown_tables(names).filter(|it| it.kind == "v" && it.relation.is_some());
     let describe = |it: Class| {
@@ -233,12 +262,35 @@ pub fn checks(names: &Names) -> Vec<Row> {
     rows
 }
 
+/// Returns the bits of `pg_relation_is_updatable`.
+pub fn possible_changes(names: &Names, relation: u32) -> i32 {
+    const UPDATE: i32 = 4;
+    const INSERT: i32 = 8;
+    const DELETE: i32 = 16;
+    let Some(class) = classes::all(names).find(|it| it.oid == relation) else { return 0 };
+    let columns = updatable_columns(names, &class);
+    if matches!(class.kind, "r" | "p") || columns.contains(&true) {
+        UPDATE | INSERT | DELETE
+    } else if columns.is_empty() {
+        0
+    } else {
+        DELETE
+    }
+}
+
 /// Returns for each column of a view whether a statement can set it. It is empty for all else.
 fn updatable_columns(names: &Names, class: &Class) -> Vec<bool> {
     let Some(Relation::View(view)) = class.relation else { return Vec::new() };
     let stored = names.stored();
     let environment = neutral_environment(stored.clone());
     Binder::new(&stored, &environment).updatable_columns(view).unwrap_or_default()
+}
+
+/// Returns [`type_facts`] with `collation_name` after the lengths.
+fn standard_type(column: &Column) -> Row {
+    let mut row = type_facts(column);
+    row.insert(3, column.collation.as_deref().into());
+    row
 }
 
 /// Returns the values from `data_type` to `datetime_precision`.
@@ -345,12 +397,12 @@ pub fn is_shown(names: &Names, object: &Properties, kind: Securable) -> bool {
     !is_foreign && (is_owned(names, object) || kind.privileges().chars().any(allows))
 }
 
-fn is_owned(names: &Names, object: &Properties) -> bool {
+pub fn is_owned(names: &Names, object: &Properties) -> bool {
     names.has_rights_of(names.scope.role, object.owner)
 }
 
 /// Returns the names of the database, the schema and the object itself.
-fn path(names: &Names, object: &Properties, name: &str) -> Row {
+pub fn path(names: &Names, object: &Properties, name: &str) -> Row {
     row![database(names), names.catalog.object_name(object.schema), name]
 }
 

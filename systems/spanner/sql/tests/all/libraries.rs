@@ -54,20 +54,6 @@ fn transaction_ids_grow_across_nodes_and_are_never_reused() {
 }
 
 #[test]
-fn row_security_keeps_out_all_roles_but_the_owner() {
-    let mut session = node(&Arc::default());
-    run(&mut session, "create table t (a int); insert into t values (1); create role r");
-    run(&mut session, "grant all on t to r; create view v as table t; alter view v owner to r");
-    assert_eq!(run(&mut session, "set role r; table t"), "SET\n1");
-    run(&mut session, "reset role; alter table t enable row level security; set role r");
-    for text in ["table t", "table v", "delete from t", "copy t from stdin", "copy t to stdout"] {
-        assert_eq!(run(&mut session, text), "ERROR:  0A000", "{text}");
-    }
-    run(&mut session, "reset role; alter role r bypassrls; set role r");
-    assert_eq!(run(&mut session, "table t"), "1");
-}
-
-#[test]
 fn a_subquery_that_could_give_each_column_another_row_is_refused() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (a float, b float); insert into t values (1, 1)");

@@ -3,6 +3,7 @@
 mod answers;
 mod backends;
 mod backfill;
+mod catalogs;
 mod client;
 mod definitions;
 mod isolation;
@@ -13,6 +14,7 @@ mod names;
 mod notifications;
 mod parameters;
 mod plans;
+mod policies;
 mod routines;
 mod schema;
 mod sequences;

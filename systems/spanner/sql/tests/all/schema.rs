@@ -12,15 +12,12 @@ use crate::client::{Lines, TestMap, connect, node, replay, run, wait};
 use crate::transactions::two_nodes;
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
-const TRANSCRIPTS: [&str; 8] = [
+const TRANSCRIPTS: [&str; 5] = [
     include_str!("../schema/tables.txt"),
     include_str!("../schema/objects.txt"),
     include_str!("../schema/roles.txt"),
     include_str!("../schema/databases.txt"),
     include_str!("../schema/grants.txt"),
-    include_str!("../schema/policies.txt"),
-    include_str!("../schema/system_columns.txt"),
-    include_str!("../schema/catalogs.txt"),
 ];
 
 /// Returns a new node, whose transactions have numbers that no other has.
@@ -75,9 +72,9 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
         "create database x locale 'en_US.UTF-8'",
         "create role s connection limit 1",
         "grant select (v) on t to r",
-        "grant select on t to r with grant option",
+        "grant select on t to r granted by postgres",
         "grant r to postgres with admin option",
-        "alter default privileges grant select on tables to r",
+        "alter default privileges grant usage on types to r",
         "alter role postgres nosuperuser",
         "alter table t alter v type bigint",
     ] {
@@ -90,7 +87,6 @@ fn the_refusal_of_a_missing_statement_names_it() {
     for (text, name) in [
         ("reindex table t", "REINDEX"),
         ("Alter System set work_mem = 1", "ALTER SYSTEM"),
-        ("alter default privileges grant select on tables to r", "ALTER DEFAULT PRIVILEGES"),
         ("create user mapping for r server s", "CREATE USER MAPPING"),
     ] {
         let error = spanner_syntax::parse(text).unwrap_err();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use spanner_syntax::ast::{Alteration, CommitAction, Constraint, Name, ObjectKind, RoleName};
 use spanner_values::{Error, Result, fail};
 
+use super::columns::conversion;
 use super::constraint::undefined_constraint;
 use super::methods::set_parameters;
 use super::places::{Found, Place};
@@ -64,6 +65,9 @@ impl Context {
                 _ => {}
             }
         }
+        if let Relation::Table(table) = &relation {
+            Box::pin(self.recheck_foreign_keys(table, alterations)).await?;
+        }
         Ok(())
     }
 
@@ -95,10 +99,7 @@ impl Context {
         let mut changed = Vec::new();
         for alteration in alterations {
             let (name, using) = match alteration {
-                Alteration::SetType(name, _, using)
-                | Alteration::SetUserType(name, _, using)
-                | Alteration::SetCollatedType(name, _, _, using)
-                | Alteration::SetCollatedUserType(name, _, _, using) => (name, using.as_ref()),
+                _ if let Some(found) = conversion(alteration) => found,
                 Alteration::DropColumn { name, .. } => (name, None),
                 _ => continue,
             };

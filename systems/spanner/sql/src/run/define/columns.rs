@@ -5,8 +5,9 @@ use std::sync::Arc;
 use spanner_syntax::ast::{self, Alteration, SequenceOptions};
 use spanner_values::{Error, Expr, Result, Type, code, error, fail};
 
+use super::constraint::check_types;
 use crate::bind::{StoredText, with_renamed_column};
-use crate::catalog::{Column, Namespace, Table, View};
+use crate::catalog::{Column, ForeignKey, Namespace, Table, View};
 use crate::run::Context;
 
 impl Context {
@@ -242,7 +243,7 @@ impl Context {
         let is_plain_cast = matches!(using, Some(ast::Expr::Cast(inner, to))
             if *to == (new.ty(), modifier)
                 && matches!(&**inner, ast::Expr::Column(None, name, _) if *name == old.name));
-        self.check_new_type(table, position, &new, using.is_some() && !is_plain_cast)?;
+        self.check_new_type(table, position, using.is_some() && !is_plain_cast)?;
         if let Some(sequence) = self.identity_sequence(table, position) {
             let options = SequenceOptions { ty: Some(new.ty()), ..Default::default() };
             self.alter_sequence(&sequence, &options).await?;
@@ -261,7 +262,6 @@ impl Context {
         &mut self,
         table: &Arc<Table>,
         position: usize,
-        new: &Column,
         has_using: bool,
     ) -> Result<()> {
         self.check_not_in_key(table, position)?;
@@ -277,16 +277,52 @@ impl Context {
         } else if old.is_generated && has_using {
             return Err(Error::unsupported("USING for a generated column"));
         }
-        let is_linked = self.catalog().foreign_keys().any(|(child, key)| {
-            child.oid == table.oid && key.columns.contains(&position)
-                || key.parent == table.oid && key.parent_columns.contains(&position)
-        });
-        // A modifier can round or cut values, unless it is a greater length.
-        let keeps_values = new.modifier < 0
-            || new.modifier == old.modifier
-            || new.ty().is_string() && (0..new.modifier).contains(&old.modifier);
-        if is_linked && (has_using || !old.ty().is_stored_as(new.ty()) || !keeps_values) {
-            return Err(Error::unsupported("this change of a column in a foreign key"));
+        Ok(())
+    }
+
+    /// Checks the foreign keys of the columns whose types a statement has changed. Both sides of a
+    /// key may change, so this follows all its alterations.
+    pub(super) async fn recheck_foreign_keys(
+        &mut self,
+        old: &Table,
+        alterations: &[Alteration],
+    ) -> Result<()> {
+        let catalog = self.catalog();
+        for (name, using) in alterations.iter().filter_map(conversion) {
+            let (before, after) = (old.column(name)?, catalog.table(old.oid)?);
+            let keeps_values =
+                using.is_none() && keeps_values(&old.columns[before], &after.columns[before]);
+            let family = catalog.family(old.oid);
+            let is_changed = |oid: u32, columns: &[usize]| {
+                let table = family.iter().find(|it| it.oid == oid);
+                table.is_some_and(|it| columns.iter().any(|own| it.columns[*own].name == *name))
+            };
+            for (child, key) in catalog.foreign_keys() {
+                if is_changed(child.oid, &key.columns)
+                    || is_changed(key.parent, &key.parent_columns)
+                {
+                    self.recheck_foreign_key(child, key, keeps_values).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn recheck_foreign_key(
+        &mut self,
+        child: &Table,
+        key: &ForeignKey,
+        keeps_values: bool,
+    ) -> Result<()> {
+        let mixes_padding = check_types(child, &*self.table(key.parent)?, key)?;
+        self.fence_family(key.parent)?;
+        let child = self.edit_table(child.oid, |table| {
+            for own in table.foreign_keys.iter_mut().filter(|it| it.oid == key.oid) {
+                own.mixes_padding = mixes_padding;
+            }
+        })?;
+        if !keeps_values && !key.is_not_valid {
+            self.validate_constraint(&child, &key.name).await?;
         }
         Ok(())
     }
@@ -338,4 +374,24 @@ impl Context {
 
 fn reads_column(stored: &Arc<Namespace>, query: &View, table: u32, position: usize) -> bool {
     StoredText::View(query).analyze(stored).columns.contains(&(table, position as i16 + 1))
+}
+
+/// Returns the column whose type an alteration changes, and the expression of USING.
+pub(super) fn conversion(alteration: &Alteration) -> Option<(&String, Option<&ast::Expr>)> {
+    match alteration {
+        Alteration::SetType(name, _, using)
+        | Alteration::SetUserType(name, _, using)
+        | Alteration::SetCollatedType(name, _, _, using)
+        | Alteration::SetCollatedUserType(name, _, _, using) => Some((name, using.as_ref())),
+        _ => None,
+    }
+}
+
+/// Returns whether a change of a column's type changes no value. A modifier can round or cut
+/// values, unless it is a greater length.
+fn keeps_values(old: &Column, new: &Column) -> bool {
+    let is_wider = new.modifier < 0
+        || new.modifier == old.modifier
+        || new.ty().is_string() && (0..new.modifier).contains(&old.modifier);
+    is_wider && old.ty().is_stored_as(new.ty())
 }

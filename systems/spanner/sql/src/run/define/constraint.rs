@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{self, Constraint};
-use spanner_values::{Error, Expr, Result, Value, error, fail};
+use spanner_values::{Error, Expr, Result, Type, Value, error, fail};
 
 use super::decoded;
 use super::index::Purpose;
@@ -189,7 +189,7 @@ impl Context {
         let name =
             name.map_or_else(|| self.choose_name(table, &stem, "fkey"), |it| Ok(it.into()))?;
         let (parent_columns, parent_index) = referenced(&parent, keys)?;
-        let key = ForeignKey {
+        let mut key = ForeignKey {
             oid: self.new_oid(),
             name: name.clone(),
             columns: table.column_list(columns)?,
@@ -208,7 +208,7 @@ impl Context {
         ) {
             fail!(INVALID_FOREIGN_KEY, "the unique index of \"{}\" is not valid", parent.name);
         }
-        check_types(table, &parent, &key)?;
+        key.mixes_padding = check_types(table, &parent, &key)?;
         let assigns = "cnd".contains(key.on_update) || "nd".contains(key.on_delete);
         if assigns && key.columns.iter().any(|it| table.columns[*it].is_generated) {
             fail!(SYNTAX, "invalid action for a foreign key that contains a generated column");
@@ -317,22 +317,28 @@ fn referenced(parent: &Table, names: &[String]) -> Result<(Vec<usize>, u32)> {
 }
 
 /// Both sides of a foreign key must have the same stored form, since they are compared as keys.
-fn check_types(table: &Table, parent: &Table, key: &ForeignKey) -> Result<()> {
+/// Fails unless a foreign key can compare its columns. Returns whether it mixes padding.
+pub(super) fn check_types(table: &Table, parent: &Table, key: &ForeignKey) -> Result<bool> {
     if key.columns.len() != key.parent_columns.len() {
         fail!(
             INVALID_FOREIGN_KEY,
             "number of referencing and referenced columns for foreign key disagree"
         );
     }
+    let mut mixes_padding = false;
     for (own, other) in key.columns.iter().zip(&key.parent_columns) {
         let (own, other) = (table.columns[*own].ty(), parent.columns[*other].ty());
         if own.category() != other.category() {
             fail!(TYPE_MISMATCH, "foreign key constraint \"{}\" cannot be implemented", key.name);
+        } else if let (Type::Bpchar, Type::Text | Type::Varchar)
+        | (Type::Text | Type::Varchar, Type::Bpchar) = (own, other)
+        {
+            mixes_padding = true;
         } else if !own.is_stored_as(other) && !other.is_stored_as(own) {
             return Err(Error::unsupported(format!("a foreign key from {own} to {other}")));
         }
     }
-    Ok(())
+    Ok(mixes_padding)
 }
 
 pub(super) fn undefined_constraint(table: &Table, name: &str) -> Error {

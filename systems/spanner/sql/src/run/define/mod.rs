@@ -74,6 +74,10 @@ impl Context {
                 if let Some(before) = before {
                     self.respell_routine_uses(&before)?;
                 }
+                if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
+                    let feature = "a foreign key between char(n) and another type";
+                    self.transaction.require_release_5(feature).await?;
+                }
                 self.grant_defaults(&catalog);
                 self.inherit_triggers()?;
                 self.check_temporary_references()?;
@@ -494,6 +498,10 @@ fn feature_of_release_5(definition: &Definition) -> Option<&'static str> {
         }
         _ => None,
     }
+}
+
+fn has_mixed_key(catalog: &Catalog) -> bool {
+    catalog.foreign_keys().any(|(_, key)| key.mixes_padding)
 }
 
 fn is_relation(kind: ObjectKind) -> bool {

@@ -6,7 +6,7 @@ use spanner_syntax::ast::{PolicyAction, PolicyClauses, PolicyDefinition};
 use spanner_values::{Error, Result, code, fail};
 
 use crate::bind::{
-    StoredText, policy_condition, policy_query, spell_view, without_old_name, without_position,
+    StoredText, policy_condition, policy_query, spell_view, without_alias, without_position,
 };
 use crate::catalog::{EVERYONE, Namespace, Policy, SUPERUSER, Table, View, privilege};
 use crate::run::{Context, SessionState};
@@ -82,7 +82,7 @@ impl SessionState {
                     let mut new = View { text: rewrite(&old)?, ..View::default() };
                     if *old_name != table.name {
                         new.text =
-                            without_old_name(&new.text, old_name, &table.name).unwrap_or_default();
+                            without_alias(&after, &new, old_name, &table.name).unwrap_or_default();
                     }
                     let analysis = StoredText::View(&new).analyze(&after);
                     match policy_condition(&after, table.oid, &new.text) {

@@ -6,6 +6,24 @@ use crate::{Columns, Environment, Error, Record, Result, Type, Value, code};
 /// PostgreSQL's number of the only encoding.
 const UTF8: i64 = 6;
 
+const SECONDS_BEFORE_2000: i64 = 946_684_800;
+
+const PRIVILEGES: &str = "INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER EXECUTE USAGE CREATE TEMPORARY CONNECT";
+
+static GRANT: Columns = Columns::new(&[
+    ("grantor", Type::Oid),
+    ("grantee", Type::Oid),
+    ("privilege_type", Type::Text),
+    ("is_grantable", Type::Bool),
+]);
+static ZONE: Columns = Columns::new(&[
+    ("name", Type::Text),
+    ("abbrev", Type::Text),
+    ("utc_offset", Type::Interval),
+    ("is_dst", Type::Bool),
+]);
+static ABBREVIATION: Columns =
+    Columns::new(&[("abbrev", Type::Text), ("utc_offset", Type::Interval), ("is_dst", Type::Bool)]);
 static OPTION: Columns = Columns::new(&[("option_name", Type::Text), ("option_value", Type::Text)]);
 static IDENTITY: Columns = Columns::new(&[
     ("type", Type::Text),
@@ -30,6 +48,10 @@ const OF_SESSION: &[(&str, &str)] = &[
     ("obj_description shobj_description", "oid name: text"),
     ("col_description", "oid int4: text"),
     ("row_security_active", "oid: bool, text: bool"),
+    ("pg_relation_is_updatable", "regclass bool: int4"),
+    ("pg_index_column_has_property", "regclass int4 text: bool"),
+    ("pg_stat_get_live_tuples", "oid: int8"),
+    ("pg_stat_get_null_fraction pg_stat_get_distinct_values", "oid int2: float8"),
     ("acldefault", "char oid: _aclitem"),
     ("pg_get_function_result pg_get_function_arguments pg_get_functiondef", "oid: text"),
     ("pg_get_function_identity_arguments pg_get_function_sqlbody", "oid: text"),
@@ -74,6 +96,13 @@ const OF_NOTHING: &[(&str, &str)] = &[
          pg_ts_dict_is_visible pg_ts_parser_is_visible pg_ts_template_is_visible",
         "oid: bool",
     ),
+    // Spanner has a log for each range, and no position in a single one.
+    (
+        "pg_current_wal_lsn pg_current_wal_insert_lsn pg_current_wal_flush_lsn \
+         pg_last_wal_receive_lsn pg_last_wal_replay_lsn",
+        ": text stable",
+    ),
+    ("pg_last_xact_replay_timestamp", ": timestamptz"),
 ];
 
 pub(super) fn add(all: &mut Registry) {
@@ -85,6 +114,11 @@ pub(super) fn add(all: &mut Registry) {
         all.add(names, signatures, |_, _| Ok(Value::Null));
     }
     add_names(all);
+    add_lists(all);
+    all.add("key/row", "bytea: bytea", |a, _| Ok(a[0].clone()));
+    let no_position = |_: &[Value], _: &Environment| Err(Error::unsupported("a value of pg_lsn"));
+    all.add("pg_wal_lsn_diff", "text text: numeric stable", no_position);
+    all.add("pg_lsn", "text: text stable", |a, _| Ok(a[0].clone()));
     // All of them are in `pg_catalog`.
     all.add("pg_collation_is_visible pg_opclass_is_visible", "oid: bool", |_, _| Ok(true.into()));
     all.add("pg_is_in_recovery", ": bool stable", |_, _| Ok(false.into()));
@@ -121,6 +155,71 @@ pub(super) fn add(all: &mut Registry) {
             None => Ok(Value::Null),
         }
     });
+}
+
+fn add_lists(all: &mut Registry) {
+    all.add_records("aclexplode", "_aclitem: record stable", &GRANT, |a, environment| {
+        let mut rows = Vec::new();
+        for item in a[0].elements() {
+            rows.extend(explode(item.text(), environment)?);
+        }
+        Ok(Box::new(rows.into_iter().map(|it| Record::value(&GRANT.shape(), it))))
+    });
+    all.add_records("pg_timezone_names", ": record stable", &ZONE, |_, environment| {
+        let seconds = environment.transaction_start / 1_000_000 + SECONDS_BEFORE_2000;
+        let now = jiff::Timestamp::from_second(seconds).unwrap_or_default();
+        let zones = jiff::tz::db().available().filter_map(|name| {
+            let zone = jiff::tz::TimeZone::get(name.as_str()).ok()?;
+            let facts = zone.to_offset_info(now);
+            Some(vec![
+                name.as_str().into(),
+                facts.abbreviation().into(),
+                offset(facts.offset().seconds().into(), environment).ok()?,
+                facts.dst().is_dst().into(),
+            ])
+        });
+        Ok(Box::new(Vec::from_iter(zones).into_iter().map(|it| Record::value(&ZONE.shape(), it))))
+    });
+    all.add_records("pg_timezone_abbrevs", ": record", &ABBREVIATION, |_, environment| {
+        let rows = crate::calendar::ABBREVIATIONS.iter().map(|(name, hours)| {
+            let fields =
+                vec![name.to_uppercase().into(), offset(hours * 3600, environment)?, Value::Null];
+            Record::value(&ABBREVIATION.shape(), fields)
+        });
+        Ok(Box::new(Vec::from_iter(rows).into_iter()))
+    });
+}
+
+fn offset(seconds: i64, environment: &Environment) -> Result<Value> {
+    Type::Interval.parse(&format!("{seconds} seconds"), environment)
+}
+
+/// Returns a row for each privilege of an `aclitem`, which has the form `GRANTEE=LETTERS/GRANTOR`.
+fn explode(item: &str, environment: &Environment) -> Result<Vec<Vec<Value>>> {
+    let mut is_quoted = false;
+    let mut parts = item.split(|it| {
+        is_quoted ^= it == '"';
+        !is_quoted && (it == '=' || it == '/')
+    });
+    let [grantee, letters, grantor] = [(); 3].map(|()| parts.next().unwrap_or_default());
+    let role = |name: &str| match name {
+        "" => Ok(0),
+        _ if name.starts_with('"') => environment.names.find(Type::Regrole, name),
+        _ => environment.names.find(Type::Regrole, &format!("\"{name}\"")),
+    };
+    let mut rows = Vec::new();
+    for (letter, name) in "arwdDxtXUCTc".chars().zip(PRIVILEGES.split(' ')) {
+        if let Some((_, rest)) = letters.split_once(letter) {
+            let is_grantable = rest.starts_with('*').into();
+            rows.push(vec![
+                role(grantor)?.into(),
+                role(grantee)?.into(),
+                name.into(),
+                is_grantable,
+            ]);
+        }
+    }
+    Ok(rows)
 }
 
 fn add_names(all: &mut Registry) {

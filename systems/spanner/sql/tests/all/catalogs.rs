@@ -1,0 +1,56 @@
+//! The system's tables and columns. The transcripts are the output of PostgreSQL 15, as those of
+//! `schema.rs` are.
+
+use std::sync::Arc;
+
+use crate::client::{node, replay, run};
+
+#[test]
+fn system_views_have_the_rows_that_they_have_in_postgresql() {
+    let mut session = node(&Arc::default());
+    replay(&mut session, include_str!("../schema/catalogs.txt"));
+    let all = "select table_schema || '.' || table_name from information_schema.tables";
+    for name in run(&mut session, all).lines() {
+        let answer = run(&mut session, &format!("select count(r.*) from {name} r"));
+        assert!(answer.parse::<u32>().is_ok(), "{name}: {answer}");
+    }
+}
+
+#[test]
+fn system_columns_and_foreign_keys_behave_as_in_postgresql() {
+    replay(&mut node(&Arc::default()), include_str!("../schema/system_columns.txt"));
+}
+
+#[test]
+fn statistics_are_estimates_or_null() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int); create role r; grant select on t to r");
+    run(&mut session, "insert into t values (1), (1), (2), (null)");
+    run(&mut session, "analyze t");
+    assert_eq!(run(&mut session, "select n_live_tup, seq_scan from pg_stat_user_tables"), "4|NULL");
+    let stats = "set role r; select null_frac, n_distinct from pg_stats; reset role";
+    assert_eq!(run(&mut session, stats), "SET\n0.25|2\nRESET");
+    run(&mut session, "alter table t enable row level security");
+    assert_eq!(run(&mut session, stats), "SET\nRESET");
+}
+
+#[test]
+fn a_row_is_looked_up_by_its_ctid_and_only_in_its_table() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (n int); create table u (n int primary key)");
+    run(&mut session, "insert into t select generate_series(1, 5000); insert into u values (1)");
+    run(&mut session, "analyze t");
+    for text in [
+        "delete from t where ctid in (select ctid from t limit 10)",
+        "delete from t where ctid = any (array(select ctid from t limit 10))",
+        "with c as (select ctid from t limit 10) delete from t using c where t.ctid = c.ctid",
+    ] {
+        let plan = run(&mut session, &format!("explain {text}"));
+        assert!(plan.contains("using ctid on t"), "{plan}");
+        assert_eq!(run(&mut session, text), "DELETE 10");
+    }
+    let address = run(&mut session, "select ctid from u");
+    assert_eq!(run(&mut session, &format!("select n from u where ctid = '{address}'")), "1");
+    assert_eq!(run(&mut session, &format!("select n from t where ctid = '{address}'")), "");
+    assert_eq!(run(&mut session, "delete from u returning ctid"), "ERROR:  0A000");
+}

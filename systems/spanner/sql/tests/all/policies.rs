@@ -1,0 +1,109 @@
+//! Row policies. The transcript is the output of PostgreSQL 15, as those of `schema.rs` are.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+
+use spanner_sql::Session;
+
+use crate::client::{TestMap, node, replay, run};
+use crate::schema::stored_catalog;
+use crate::transactions::two_nodes;
+
+fn add_documents(session: &mut Session) {
+    let statements = "create role ann; create role staff; \
+        create table doc (id int primary key, owner text); grant all on doc to ann; \
+        insert into doc values (1, 'ann'), (2, 'bob')";
+    assert!(!run(session, statements).contains("ERROR"));
+}
+
+#[test]
+fn policies_hide_the_rows_that_they_hide_in_postgresql() {
+    replay(&mut node(&Arc::default()), include_str!("../schema/policies.txt"));
+}
+
+#[test]
+fn a_prepared_statement_follows_the_changes_at_another_node() {
+    let (_, mut a, mut b) = two_nodes();
+    add_documents(&mut a);
+    run(&mut b, "set role ann; prepare ids as select sum(id) from doc");
+    assert_eq!(run(&mut b, "execute ids"), "3");
+    for (change, sum) in [
+        ("alter table doc enable row level security", "NULL"),
+        ("create policy own on doc using (owner = current_user)", "1"),
+        ("create policy every on doc to staff using (true)", "1"),
+        ("grant staff to ann", "3"),
+        ("alter policy every on doc using (false)", "1"),
+        ("drop policy own on doc", "NULL"),
+        ("alter role ann bypassrls", "3"),
+    ] {
+        assert!(!run(&mut a, change).contains("ERROR"), "{change}");
+        assert_eq!(run(&mut b, "execute ids"), sum, "{change}");
+    }
+}
+
+#[test]
+fn copy_and_upserts_reach_no_hidden_row() {
+    let mut session = node(&Arc::default());
+    add_documents(&mut session);
+    run(&mut session, "alter table doc enable row level security");
+    run(&mut session, "create policy own on doc using (owner = current_user); set role ann");
+    assert_eq!(run(&mut session, "copy doc to stdout"), "COPY 1");
+    assert_eq!(run(&mut session, "copy doc from stdin"), "ERROR:  0A000");
+    let upsert = "insert into doc values (2, 'ann') on conflict (id) do update set id = 3 \
+        where doc.owner::int > 0";
+    assert_eq!(run(&mut session, upsert), "ERROR:  42501");
+}
+
+#[test]
+fn a_change_that_a_policy_cannot_follow_is_refused() {
+    let mut session = node(&Arc::default());
+    add_documents(&mut session);
+    run(&mut session, "create table note (note varchar(9)); create temp table own (id int)");
+    run(&mut session, "create function fits(text) returns boolean return false");
+    run(&mut session, "create policy short on note using (fits(note))");
+    run(&mut session, "create policy whole on doc using (doc is not null)");
+    for text in [
+        "create function fits(varchar) returns boolean return true",
+        "alter table doc rename to paper",
+        "create policy p on doc using (id in (table own))",
+        "create policy p on doc using (ctid is null)",
+    ] {
+        assert_eq!(run(&mut session, text), "ERROR:  0A000", "{text}");
+    }
+}
+
+#[test]
+fn policies_and_new_grants_wait_for_the_upgrade_of_all_nodes() {
+    let map = Arc::<TestMap>::default();
+    let mut session = node(&map);
+    add_documents(&mut session);
+    run(&mut session, "create function f() returns int return 1");
+    let new_fields =
+        ["\"policies\"", "\"forces_", "\"grantor\"", "\"options\"", "\"default_grants", "\"mixes_"];
+    let stored_fields = || {
+        let values = stored_catalog(&map).into_iter().map(|it| it.1);
+        let text = String::from_iter(values.map(|it| String::from_utf8_lossy(&it).into_owned()));
+        new_fields.iter().filter(|it| text.contains(**it)).count()
+    };
+    let statements = [
+        "create policy own on doc using (true)",
+        "create table p (a text primary key, b char(2) references p)",
+        "alter table doc force row level security",
+        "grant select on doc to ann with grant option",
+        "grant execute on function f to ann with grant option",
+        "alter default privileges grant select on tables to ann",
+    ];
+    map.has_release_4.store(true, SeqCst);
+    for text in statements {
+        assert_eq!(run(&mut session, text), "ERROR:  55000", "{text}");
+    }
+    assert_eq!(stored_fields(), 0);
+    map.has_release_4.store(false, SeqCst);
+    for text in statements.into_iter().chain(["set role ann; grant select on doc to staff"]) {
+        assert!(!run(&mut session, text).contains("ERROR"), "{text}");
+    }
+    assert_eq!(stored_fields(), new_fields.len());
+    let read = "select relacl, relforcerowsecurity, polname, defaclacl \
+        from pg_class, pg_policy, pg_default_acl where relname = 'doc'";
+    assert_eq!(run(&mut node(&map), read), run(&mut session, read));
+}
