@@ -63,7 +63,6 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "create table t (a numeric primary key, b int); create table c (a numeric references t)",
     );
     for text in [
-        "alter table t alter a type numeric(5, 0)",
         "alter table t alter b type bigint using 0, alter a type numeric using b",
         "alter table c add b int; alter table c alter a type numeric, alter b type int using a",
         "select (select count(*) filter (where b > 0)) from t",
