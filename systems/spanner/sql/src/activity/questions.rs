@@ -8,7 +8,7 @@ use spanner_keys::{Request, Response, SessionNumber};
 use spanner_values::error;
 
 use crate::catalog::{decode, encode};
-use crate::database::{Activity, IndexBuild, SlowStatement};
+use crate::database::{Activity, CountedStatement, IndexBuild, SlowStatement};
 use crate::store::within;
 use crate::{CATALOG_END, Database};
 
@@ -26,6 +26,9 @@ pub(super) enum Question {
     IndexBuilds,
     /// Its answer is a list of slow statements.
     SlowStatements,
+    /// Its answer is a list of counted statements.
+    CountedStatements,
+    ForgetCountedStatements,
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -41,6 +44,9 @@ pub(super) struct Answer {
     /// Nodes of earlier releases do not know it, so it travels alone.
     #[serde(skip)]
     pub slow: Vec<SlowStatement>,
+    /// It travels alone too.
+    #[serde(skip)]
+    pub counted: Vec<CountedStatement>,
 }
 
 impl Database {
@@ -55,6 +61,8 @@ impl Database {
         }
         if let Question::SlowStatements = question {
             return Some(encode(&answer.slow).into());
+        } else if let Question::CountedStatements = question {
+            return Some(encode(&answer.counted).into());
         }
         Some(encode(&answer).into())
     }
@@ -68,6 +76,8 @@ impl Database {
             let bytes = self.map.ask(node, encode(&question).into()).await?;
             if let Question::SlowStatements = question {
                 return Some(Answer { slow: decode(&bytes).ok()?, ..Answer::default() });
+            } else if let Question::CountedStatements = question {
+                return Some(Answer { counted: decode(&bytes).ok()?, ..Answer::default() });
             }
             let Question::IndexBuilds = question else { return decode(&bytes).ok() };
             let builds: Vec<(Activity, IndexBuild)> = decode(&bytes).ok()?;
@@ -88,6 +98,8 @@ impl Database {
         match question {
             Question::Sessions | Question::IndexBuilds => answer.sessions = self.registry.all(),
             Question::SlowStatements => answer.slow = self.slow_statements.recent(self.clock()),
+            Question::CountedStatements => answer.counted = self.counted_statements.all(),
+            Question::ForgetCountedStatements => self.counted_statements.clear(),
             Question::SessionsAndLocks => {
                 let locks = self.map.call(Request::Locks(CATALOG_END.into())).await;
                 let Ok(Response::Locks(locks)) = locks else { return None };

@@ -9,7 +9,7 @@ use spanner_keys::report::Name;
 
 use super::locks::{Lockable, SessionLock};
 use super::questions::{Answer, Interruption, Question};
-use crate::database::{Activity, SlowStatement};
+use crate::database::{Activity, CountedStatement, SlowStatement};
 use crate::{Database, Task};
 
 /// A session with its node.
@@ -30,6 +30,8 @@ pub struct Survey {
     pub waits: BTreeMap<i32, Vec<Wait>>,
     /// The slow statements of each node, if they were asked for.
     pub slow: Vec<SlowStatement>,
+    /// The counted statements of each node, if they were asked for.
+    pub counted: Vec<CountedStatement>,
     /// A sentence for each node whose answer is missing.
     pub gaps: Vec<String>,
 }
@@ -93,6 +95,15 @@ impl Database {
     /// Returns at least the sessions that build an index.
     pub(crate) async fn find_index_builds(&self) -> Survey {
         self.ask_all(Question::IndexBuilds, &|_| false).await
+    }
+
+    pub(crate) async fn find_counted_statements(&self) -> Survey {
+        self.ask_all(Question::CountedStatements, &|_| false).await
+    }
+
+    /// Resets `pg_stat_statements` at all nodes. The result has only gaps.
+    pub(crate) async fn forget_counted_statements(&self) -> Survey {
+        self.ask_all(Question::ForgetCountedStatements, &|_| false).await
     }
 
     /// Returns the sessions without their locks. It waits for no further node once one has a
@@ -162,6 +173,7 @@ impl Database {
             let found = answer.sessions.into_iter().map(|activity| Found { node, activity });
             survey.sessions.extend(found);
             survey.slow.extend(answer.slow);
+            survey.counted.extend(answer.counted);
         }
         survey.sessions.sort_by_key(|it| (it.activity.process_id, it.node));
         survey

@@ -306,6 +306,9 @@ impl Binder<'_> {
             if self.literals.is_some() && self.names.stored().system_table(name).is_none() {
                 return Err(Error::unsupported("this name without its schema in a view"));
             }
+            if let Some(extension) = self.names.clone().extension(table.name) {
+                self.note_name(name, extension.oid, false);
+            }
             return self.system_table(table, alias);
         }
         match self.names.clone().find(name)? {

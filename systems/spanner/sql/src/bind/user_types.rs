@@ -9,7 +9,8 @@ use crate::catalog::{Declared, Kind, TypeOid};
 use crate::logical::Typed;
 
 /// The functions of each extension, and whether they work.
-const EXTENSION_FUNCTIONS: [(&str, &str, bool); 5] = [
+const EXTENSION_FUNCTIONS: [(&str, &str, bool); 6] = [
+    ("pg_stat_statements", "pg_stat_statements_reset", true),
     (
         "pg_trgm",
         "set_limit show_limit show_trgm similarity strict_word_similarity word_similarity",

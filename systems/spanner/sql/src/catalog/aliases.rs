@@ -7,6 +7,7 @@ use spanner_values::{
 };
 
 use super::layout::{self, SystemTable};
+use super::object::STATEMENTS;
 use super::procedures::{procedure, pseudo_type_name};
 use crate::catalog::{
     Class, INFORMATION_SCHEMA, Namespace, PG_CATALOG, Procedure, TRIGGER_TYPE, TypeOid,
@@ -102,6 +103,11 @@ impl Namespace {
         let mut table = layout::find(name.schema.as_deref(), &name.name);
         if name.schema.is_none() && self.scope.path.contains(&INFORMATION_SCHEMA) {
             table = table.or(layout::find(Some("information_schema"), &name.name));
+        }
+        if name.name == STATEMENTS {
+            let home = self.extension(STATEMENTS)?.properties.schema;
+            let find = |schema| (schema == home).then(|| layout::find(None, STATEMENTS));
+            table = self.search(name, find).ok()??;
         }
         let table = table?;
         let is_of_user = self.find(name).is_ok_and(|(it, own)| it.oid() == own);

@@ -31,9 +31,13 @@ pub const TRIGRAMS: &str = "pg_trgm";
 pub const TRIGRAM_CLASSES: [(Method, &str); 2] =
     [(Method::Gin, "gin_trgm_ops"), (Method::Gist, "gist_trgm_ops")];
 
+/// The extension that counts statements, and its view.
+pub const STATEMENTS: &str = "pg_stat_statements";
+
 /// Each extension with its version and its description.
-pub const EXTENSIONS: [(&str, &str, &str); 4] = [
+pub const EXTENSIONS: [(&str, &str, &str); 5] = [
     (CITEXT, "1.6", "data type for case-insensitive character strings"),
+    (STATEMENTS, "1.10", "track planning and execution statistics of all SQL statements executed"),
     (TRIGRAMS, "1.6", "text similarity measurement and index searching based on trigrams"),
     ("pgcrypto", "1.3", "cryptographic functions"),
     ("uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"),

@@ -1,5 +1,6 @@
 //! The state that the sessions of one node share.
 
+mod counted;
 mod listeners;
 mod registry;
 mod slow;
@@ -10,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+pub use counted::CountedStatement;
 pub use registry::{Activity, BuildPhase, IndexBuild, Registration, State, shorten_query};
 pub use slow::{SLOW, SlowStatement, elapsed};
 use spanner_keys::{Read, Refusal, Request, Timestamp, View};
@@ -31,6 +33,7 @@ pub struct Database {
     pub(crate) statistics: Statistics,
     pub(crate) registry: Arc<registry::Registry>,
     pub(crate) slow_statements: Arc<slow::SlowStatements>,
+    pub(crate) counted_statements: Arc<counted::CountedStatements>,
     pub(crate) listeners: Arc<listeners::Listeners>,
     /// The statement of each template, or `None` if its literals cannot be parameters.
     templates: Arc<Mutex<HashMap<String, Option<Arc<Prepared>>>>>,
@@ -50,6 +53,7 @@ impl Database {
             statistics: Statistics::default(),
             registry: Arc::default(),
             slow_statements: Arc::default(),
+            counted_statements: Arc::default(),
             listeners: Arc::default(),
             templates: Arc::default(),
         }

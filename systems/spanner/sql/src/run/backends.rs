@@ -10,7 +10,7 @@ use spanner_values::{Result, Row, Type, UNIX_EPOCH, Value, code, error, fail};
 
 use super::{Context, SessionState};
 use crate::activity::{Found, Interruption, Survey};
-use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, SUPERUSER, SystemTable};
+use crate::catalog::{Class, FIRST_DATABASE, SIGNAL_BACKEND, STATEMENTS, SUPERUSER, SystemTable};
 use crate::database::Activity;
 
 /// The microseconds for which a statement uses one survey, so that its rows share it.
@@ -47,6 +47,16 @@ impl Context {
                 self.survey = None;
                 "".into()
             }
+            ("pg_stat_statements_reset", _) => {
+                if !self.names.is_superuser(self.names.scope.role) {
+                    fail!(PRIVILEGE, "permission denied for function {name}");
+                } else if !self.transaction.is_replay {
+                    let forget = Box::pin(database.forget_counted_statements());
+                    let survey = self.transaction.race(forget).await?;
+                    self.warn_of_gaps(&survey);
+                }
+                "".into()
+            }
             ("pg_blocking_pids", [id]) => {
                 let (survey, _) = self.survey().await?;
                 let waits = survey.waits.get(&(id.int() as i32)).into_iter().flatten();
@@ -69,9 +79,14 @@ impl Context {
     }
 
     pub(super) async fn surveyed_rows(&mut self, table: &SystemTable) -> Result<Vec<Row>> {
-        if table.shows_index_builds() && !self.transaction.is_replay {
+        let is_counted = table.name == STATEMENTS;
+        if (is_counted || table.shows_index_builds()) && !self.transaction.is_replay {
             let database = self.database.clone();
-            let survey = self.transaction.race(Box::pin(database.find_index_builds())).await?;
+            let survey = if is_counted {
+                self.transaction.race(Box::pin(database.find_counted_statements())).await?
+            } else {
+                self.transaction.race(Box::pin(database.find_index_builds())).await?
+            };
             self.warn_of_gaps(&survey);
             return table.surveyed_rows(
                 &survey,

@@ -1,8 +1,37 @@
-//! Keeps a session's row of `pg_stat_activity` current.
+//! Keeps a session's row of `pg_stat_activity` current, and counts its statements.
+
+use std::cell::OnceCell;
+
+use spanner_syntax::normalize_statements;
 
 use super::Session;
 use super::control::Block;
-use crate::database::{Activity, Registration, State, shorten_query};
+use super::portal::{Portal, Usage};
+use crate::catalog::{Class, STATEMENTS};
+use crate::database::{Activity, CountedStatement, Registration, State, elapsed, shorten_query};
+
+/// The text of a message, which is normalized once a statement of it is counted.
+pub(super) struct MessageText<'a> {
+    text: &'a str,
+    statements: usize,
+    normalized: OnceCell<Vec<String>>,
+}
+
+impl<'a> MessageText<'a> {
+    pub fn new(text: &'a str, statements: usize) -> Self {
+        MessageText { text, statements, normalized: OnceCell::new() }
+    }
+
+    /// Returns the normalized text of a statement. If a body after BEGIN ATOMIC hides the ends of
+    /// the statements, each has the whole text.
+    fn statement(&self, index: usize) -> &str {
+        let all = self.normalized.get_or_init(|| {
+            let parts = normalize_statements(self.text);
+            if parts.len() == self.statements { parts } else { vec![parts.join("; ")] }
+        });
+        all.get(index).unwrap_or(&all[0])
+    }
+}
 
 impl Session {
     /// Shows the session to others. Those that the node runs for itself stay hidden.
@@ -47,6 +76,38 @@ impl Session {
             let start = activity.query_start.unwrap_or(now);
             self.database.slow_statements.note(&activity.query, start, now);
         });
+    }
+
+    /// Returns whether the session's database has the extension `pg_stat_statements`.
+    pub(super) fn counts_statements(&self) -> bool {
+        let class = Class::Extension(self.database.login.database);
+        let catalog = &self.context.transaction.snapshot.catalog;
+        self.registration.is_some() && catalog.object_named(class, STATEMENTS).is_some()
+    }
+
+    /// Notes a run of a portal. Without a command tag, it has stopped after `limit` rows.
+    pub(super) fn note_usage(
+        &self,
+        portal: &mut Portal,
+        start: i64,
+        tag: Option<&str>,
+        limit: usize,
+    ) {
+        let rows = |tag: &str| tag.rsplit(' ').next().and_then(|it| it.parse().ok()).unwrap_or(0);
+        portal.usage.time += elapsed(start, self.context.clock());
+        portal.usage.rows += tag.map_or(limit as u64, rows);
+        portal.usage.is_complete = tag.is_some_and(|it| !it.is_empty());
+    }
+
+    /// Counts the statement with an index in a text, if its portal has completed it.
+    pub(super) fn count_statement(&self, portal: &mut Portal, text: &MessageText, index: usize) {
+        if portal.usage.is_complete {
+            let Usage { time, rows, .. } = std::mem::take(&mut portal.usage);
+            let scope = &self.context.names.scope;
+            let (text, time) = (text.statement(index), time.as_secs_f64() * 1000.0);
+            let run = CountedStatement::of_run(scope.role, scope.database, text, rows, time);
+            self.database.counted_statements.note(run);
+        }
     }
 
     /// Notes that the session waits for its client.

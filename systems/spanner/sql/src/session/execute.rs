@@ -40,7 +40,11 @@ impl Session {
         }
         self.start_timeout();
         output.set_encoding(self.encoding());
+        let start = if self.counts_statements() { Some(self.context.clock()) } else { None };
         let tag = self.advance(portal, output, is_last).await;
+        if let (Some(start), Ok(tag)) = (start, &tag) {
+            self.note_usage(portal, start, tag.as_deref(), output.limit);
+        }
         if tag.as_ref().is_err_and(|it| it.code == code::SERIALIZATION && !it.is_raised) {
             // They may describe a later state than the one that the transaction has seen.
             self.context.notices.clear();

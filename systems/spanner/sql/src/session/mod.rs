@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use activity::MessageText;
 use bytes::Bytes;
 use compile::{Described, MAX_SHARED_TEXT};
 use control::{Block, Savepoint, aborted};
@@ -281,6 +282,11 @@ impl Session {
         let result =
             self.run_boxed(&mut taken, &mut Output::new(client, false, limit), is_last).await;
         self.note_end();
+        if taken.usage.is_complete
+            && let Some(origin) = taken.origin.clone()
+        {
+            self.count_statement(&mut taken, &MessageText::new(&origin.text, 1), 0);
+        }
         if result.is_ok() && (self.block != Block::Closed || taken.outlives(false)) {
             self.portals.insert(portal.into(), taken);
         }
@@ -380,6 +386,7 @@ impl Session {
         }
         if let Some(mut portal) = self.templated(text) {
             self.run(&mut portal, &mut Output::new(client, true, usize::MAX), true).await?;
+            self.count_statement(&mut portal, &MessageText::new(text, 1), 0);
             return self.end_implicit().await;
         }
         let statements = match parse_with_sources(text) {
@@ -387,6 +394,7 @@ impl Session {
             Err(error) => parse_with_sources(&self.without_database(text, error)?)?,
         };
         let (count, mut unflushed) = (statements.len(), 0);
+        let message = MessageText::new(text, count);
         if count == 0 {
             client.send(Message::Empty);
         }
@@ -406,6 +414,7 @@ impl Session {
             );
             let (mut output, is_last) = (Output::new(client, true, usize::MAX), index + 1 == count);
             self.run(&mut portal, &mut output, is_last).await?;
+            self.count_statement(&mut portal, &message, index);
             unflushed += output.sent_bytes;
             if !is_last {
                 // Many small results must not pile up for a client that does not read.

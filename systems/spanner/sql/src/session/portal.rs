@@ -28,6 +28,15 @@ pub struct Portal {
     pub stored_locks: LockedAhead,
     /// The text of its statement, if Parse or PREPARE has made that.
     pub origin: Option<Arc<Origin>>,
+    pub usage: Usage,
+}
+
+/// The work of a portal that `pg_stat_statements` has not counted yet.
+#[derive(Default)]
+pub struct Usage {
+    pub time: std::time::Duration,
+    pub rows: u64,
+    pub is_complete: bool,
 }
 
 pub enum Arguments {
@@ -65,6 +74,7 @@ impl Portal {
             stored: None,
             stored_locks: LockedAhead::default(),
             origin: None,
+            usage: Usage::default(),
         }
     }
 

@@ -1,10 +1,13 @@
-//! The rows of `pg_stat_activity`, `pg_locks` and `pg_stat_progress_create_index`.
+//! The rows of `pg_stat_activity`, `pg_locks`, `pg_stat_progress_create_index` and
+//! `pg_stat_statements`.
+
+use std::collections::BTreeMap;
 
 use spanner_values::{Environment, Result, Row, Type, Value};
 
 use super::SystemTable;
 use crate::activity::{Lockable, SessionLock, Survey};
-use crate::catalog::{Namespace, READ_ALL_STATS};
+use crate::catalog::{Namespace, READ_ALL_STATS, STATEMENTS};
 use crate::database::{Activity, BuildPhase, IndexBuild, State};
 
 /// The columns between `application_name` and `query` that depend on the session.
@@ -13,7 +16,8 @@ const PRIVATE_COLUMNS: usize = 9;
 impl SystemTable {
     /// Returns whether its rows come from all nodes.
     pub fn needs_survey(&self) -> bool {
-        matches!(self.name, "pg_stat_activity" | "pg_locks") || self.shows_index_builds()
+        matches!(self.name, "pg_stat_activity" | "pg_locks" | STATEMENTS)
+            || self.shows_index_builds()
     }
 
     pub fn shows_index_builds(&self) -> bool {
@@ -30,6 +34,8 @@ impl SystemTable {
     ) -> Result<Vec<Row>> {
         if self.name == "pg_locks" {
             return Ok(self.complete(locks(survey, now)));
+        } else if self.name == STATEMENTS {
+            return Ok(self.complete(statements(survey, names)));
         }
         let sessions = survey.sessions.iter();
         if self.shows_index_builds() {
@@ -75,6 +81,27 @@ fn session(
         "client backend",
     ]);
     Ok(row)
+}
+
+/// Returns the sums of the statements of all nodes.
+fn statements(survey: &Survey, names: &Namespace) -> Vec<Row> {
+    let mut sums = BTreeMap::new();
+    survey.counted.iter().for_each(|it| it.clone().add_to(&mut sums));
+    let may_read = |role| names.has_rights_of(names.scope.role, role);
+    let rows = sums.values().map(|it| {
+        let mut row = row![it.key.role, it.key.database];
+        row.extend(if may_read(it.key.role) || may_read(READ_ALL_STATS) {
+            row![it.key.id, &it.text]
+        } else {
+            row![Value::Null, "<insufficient privilege>"]
+        });
+        let mean = it.total / it.calls as f64;
+        let deviation = (it.squares / it.calls as f64 - mean * mean).max(0.0).sqrt();
+        row.extend(row![it.calls as i64, it.total, it.shortest, it.longest, mean, deviation]);
+        row.push((it.rows as i64).into());
+        row
+    });
+    rows.collect()
 }
 
 /// Returns the progress of a session, if it builds an index.

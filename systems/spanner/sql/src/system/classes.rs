@@ -8,7 +8,9 @@ use spanner_values::{Expr, Type};
 use super::Names;
 use crate::bind::{Binder, neutral_environment};
 use crate::catalog::layout::TABLES;
-use crate::catalog::{CheckOption, Column, Index, Key, Properties, Relation, Table, row_type_oid};
+use crate::catalog::{
+    CheckOption, Column, Index, Key, Properties, Relation, STATEMENTS, Table, row_type_oid,
+};
 
 /// The first OID of the things that the catalog gives none: defaults, and labels of enums. They are
 /// numbered in order, so a change of the schema can renumber them.
@@ -82,7 +84,8 @@ pub fn of_users(names: &Names) -> impl Iterator<Item = Class<'_>> {
 }
 
 pub fn of_system<'a>() -> impl Iterator<Item = Class<'a>> {
-    TABLES.iter().map(|table| Class {
+    // The view of an extension is in none of the system's schemas.
+    TABLES.iter().filter(|table| table.name != STATEMENTS).map(|table| Class {
         oid: table.oid,
         name: table.name,
         kind: if table.is_view { "v" } else { "r" },

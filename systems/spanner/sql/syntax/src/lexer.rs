@@ -254,6 +254,36 @@ pub fn template(text: &str) -> Option<Template> {
     Some(template)
 }
 
+/// Returns the parts of a text between its semicolons, without comments, and with a new parameter
+/// for each constant.
+pub fn normalize_statements(text: &str) -> Vec<String> {
+    let mut lexer = Lexer { text, offset: 0 };
+    let tokens = std::iter::from_fn(|| lexer.next().ok().filter(|it| it.0 != Token::End));
+    let tokens = Vec::from_iter(tokens);
+    let parts = tokens.split(|(_, span)| &text[span.clone()] == ";").filter(|it| !it.is_empty());
+    let normalize = |part: &[(Token, Range<usize>)]| {
+        let number =
+            |it: &(Token, Range<usize>)| text[it.1.clone()].strip_prefix('$')?.parse().ok();
+        let mut parameters: u64 = part.iter().filter_map(number).max().unwrap_or(0);
+        let mut normal = String::new();
+        let mut end = usize::MAX;
+        for (token, span) in part {
+            if span.start > end {
+                normal.push(' ');
+            }
+            end = span.end;
+            if let Token::String(_) | Token::Number(_) = token {
+                parameters = parameters.saturating_add(1);
+                let _ = write!(normal, "${parameters}");
+            } else {
+                normal += &text[span.clone()];
+            }
+        }
+        normal
+    };
+    parts.map(normalize).collect()
+}
+
 /// Returns a statement without its comments, and with `?` for each constant, because those may be
 /// secrets. It ends with `…` where the text is cut or invalid.
 pub fn mask_constants(text: &str) -> String {

@@ -33,7 +33,7 @@ mod types;
 mod window;
 
 pub use databases::without_database;
-pub use lexer::{Template, mask_constants, template};
+pub use lexer::{Template, mask_constants, normalize_statements, template};
 pub use outputs::{Output, select_lists};
 pub use parser::{
     MAX_DEPTH, parse, parse_among, parse_bare_types, parse_expression, parse_name, parse_signature,

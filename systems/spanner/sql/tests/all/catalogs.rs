@@ -54,3 +54,26 @@ fn a_row_is_looked_up_by_its_ctid_and_only_in_its_table() {
     assert_eq!(run(&mut session, &format!("select n from t where ctid = '{address}'")), "");
     assert_eq!(run(&mut session, "delete from u returning ctid"), "ERROR:  0A000");
 }
+
+#[test]
+fn statements_are_counted_once_the_extension_exists() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (n int); create role r; create schema s");
+    run(&mut session, "create extension pg_stat_statements schema s");
+    assert_eq!(run(&mut session, "table pg_stat_statements"), "ERROR:  42P01");
+    run(&mut session, "set search_path = public, s; select pg_stat_statements_reset()");
+    run(&mut session, "insert into t values (1), (2); select n from t where n > 0 -- two");
+    run(&mut session, "select  n from t where n > 1");
+    run(&mut session, "select n / 0 from t");
+    let counted = "select query, calls, rows, total_exec_time >= max_exec_time, shared_blks_hit \
+        from s.pg_stat_statements where query !~ 'pg_stat' order by 1";
+    let wanted = "insert into t values ($1), ($2)|1|2|t|NULL\n\
+        select n from t where n > $1|2|3|t|NULL";
+    assert_eq!(run(&mut session, counted), wanted);
+    run(&mut session, "create view v as table s.pg_stat_statements; grant select on v to r");
+    assert_eq!(run(&mut session, "drop extension pg_stat_statements"), "ERROR:  2BP01");
+    run(&mut session, "grant usage on schema s to r; set role r");
+    let others = "select distinct query, queryid from v where userid = 10";
+    assert_eq!(run(&mut session, others), "<insufficient privilege>|NULL");
+    assert_eq!(run(&mut session, "select s.pg_stat_statements_reset()"), "ERROR:  42501");
+}

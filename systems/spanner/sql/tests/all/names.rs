@@ -89,7 +89,7 @@ fn no_statement_takes_a_table_for_one_of_information_schema_that_hides_it() {
         "alter table tables add b int",
         "create table public.other (like tables)",
         "do $$ declare r tables%rowtype; begin end $$",
-        "table domains",
+        "delete from domains",
     ] {
         assert_eq!(run(&mut session, text), REFUSED, "{text}");
     }

@@ -40,8 +40,8 @@ impl SessionState {
         let new = FIRST_OID + before.header.assigned_oids + 1..;
         let relations = catalog.relations.range(new.clone());
         let relations = relations.map(|(oid, it)| (*oid, it.properties(), it.securable()));
-        let objects =
-            catalog.objects.range(new).map(|(oid, it)| (*oid, &it.properties, it.securable()));
+        let objects = catalog.objects.range(new).filter(|it| !it.1.is_temporary_schema());
+        let objects = objects.map(|(oid, it)| (*oid, &it.properties, it.securable()));
         for (oid, object, kind) in relations.chain(objects).filter(|it| it.1.grants.is_none()) {
             let find = |place| find_defaults(&catalog, (object.owner, place, kind));
             let mut granted = object.clone();

@@ -38,7 +38,9 @@ use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, check_stored_constant};
-use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
+use crate::catalog::{
+    Catalog, FIRST_OID, Object, Properties, Relation, STATEMENTS, Table, index_prefix,
+};
 use crate::logical::{Query, Rules, Work};
 use crate::plan::{PhysicalPlan, plan};
 use crate::run::{Context, Frame, Operator, RowChange, SessionState, Spool, TablePages};
@@ -487,6 +489,7 @@ fn feature_of_release_5(definition: &Definition) -> Option<&'static str> {
         Definition::Alter { alterations, .. } if alterations.iter().any(forces) => {
             Some("FORCE ROW LEVEL SECURITY")
         }
+        Definition::CreateExtension { name, .. } if name == STATEMENTS => Some(STATEMENTS),
         Definition::DefaultGrant(_) => Some("ALTER DEFAULT PRIVILEGES"),
         Definition::Grant(it) if it.is_granted && it.option.is_named => Some("GRANT OPTION"),
         Definition::Routine(routine)

@@ -52,6 +52,7 @@ const OF_SESSION: &[(&str, &str)] = &[
     ("pg_index_column_has_property", "regclass int4 text: bool"),
     ("pg_stat_get_live_tuples", "oid: int8"),
     ("pg_stat_get_null_fraction pg_stat_get_distinct_values", "oid int2: float8"),
+    ("pg_stat_statements_reset", ": void volatile"),
     ("acldefault", "char oid: _aclitem"),
     ("pg_get_function_result pg_get_function_arguments pg_get_functiondef", "oid: text"),
     ("pg_get_function_identity_arguments pg_get_function_sqlbody", "oid: text"),
