@@ -3,9 +3,9 @@
 //! `layouts.txt` has a paragraph for each table: its name, its OID, its kind and its columns. A
 //! column is `NAME:TYPE`, or `NAME:TYPE=VALUE` if all rows agree, where `~` is NULL. The other
 //! values come from the table's source, in order. With `NAME:TYPE@FUNCTION` the source gives the
-//! argument of a function, which runs only if a query reads the column. A table without a source, and
-//! without a query in `bind/system_views.txt`, is empty. A column whose true value is unknown is
-//! NULL. A `*` marks a key: the source computes only the rows with the values that a query seeks
+//! argument of a function, which runs only if a query reads the column. A table without a source,
+//! and without a query in `bind/system_views.txt`, is empty. A column whose true value is unknown
+//! is NULL. A `*` marks a key: the source computes only the rows with the values that a query seeks
 //! there.
 //!
 //! A new column goes at the end of its table, even if PostgreSQL has it elsewhere, as it has

@@ -86,8 +86,8 @@ impl Context {
         self.frame.budget.take_row(&new).map(|()| new)
     }
 
-    /// Checks the last change of a writer against its policies and views, and computes RETURNING. `rest` follows
-    /// the row and its key.
+    /// Checks the last change of a writer against policies and views, and computes RETURNING.
+    /// `rest` follows the row and its key.
     pub(super) async fn add_returned(
         &mut self,
         (writer, change): (&Writer, &Change),
