@@ -50,25 +50,7 @@ pub fn call(
             Some(object) if object.role().is_some() => (&object.name).into(),
             _ => format!("unknown (OID={oid})").into(),
         },
-        ("pg_table_is_visible", _) => match layout::with_oid(oid) {
-            Some(table) => names.shows(table).into(),
-            None => names.is_visible(oid).into(),
-        },
-        ("pg_function_is_visible", _) if Procedure::with_oid(oid).is_some() => true.into(),
-        ("pg_function_is_visible", _) => {
-            let found = names.catalog.object(oid).filter(|it| it.routine().is_some());
-            found.map(|it| names.is_routine_visible(it)).into()
-        }
-        ("pg_type_is_visible", _) if oid < FIRST_OID => {
-            Type::from_oid(oid).map(|ty| !names.hides(ty.scalar())).into()
-        }
-        ("pg_type_is_visible", _) if let Some(relation) = names.catalog.relation_of_type(oid) => {
-            names.is_visible(relation.oid()).into()
-        }
-        ("pg_type_is_visible", _) if let Some(table) = layout::with_row_type(oid) => {
-            names.shows(table).into()
-        }
-        ("pg_type_is_visible", _) => names.is_visible(TypeOid::new(oid).scalar()).into(),
+        _ if name.ends_with("_is_visible") => is_visible(names, name, oid).into(),
         ("obj_description" | "shobj_description", [_, rest @ ..]) => {
             let class = rest.first().map(|it| match it.text() {
                 "pg_authid" => class::ROLE,
@@ -92,6 +74,27 @@ pub fn call(
         _ if name.contains("has_") => has_privilege(names, user, name, arguments)?,
         _ => definition(name, arguments, names)?.into(),
     })
+}
+
+/// Answers `pg_table_is_visible`, `pg_function_is_visible` or `pg_type_is_visible`.
+fn is_visible(names: &Names, function: &str, oid: u32) -> Option<bool> {
+    match function {
+        "pg_table_is_visible" => match layout::with_oid(oid) {
+            Some(table) => Some(names.shows(table)),
+            None => names.is_visible(oid),
+        },
+        "pg_function_is_visible" if Procedure::with_oid(oid).is_some() => Some(true),
+        "pg_function_is_visible" => {
+            let found = names.catalog.object(oid).filter(|it| it.routine().is_some());
+            found.map(|it| names.is_routine_visible(it))
+        }
+        _ if oid < FIRST_OID => Type::from_oid(oid).map(|ty| !names.hides(ty.scalar())),
+        _ if let Some(relation) = names.catalog.relation_of_type(oid) => {
+            names.is_visible(relation.oid())
+        }
+        _ if let Some(table) = layout::with_row_type(oid) => Some(names.shows(table)),
+        _ => names.is_visible(TypeOid::new(oid).scalar()),
+    }
 }
 
 /// Calls one of the functions that return SQL.
