@@ -67,7 +67,13 @@ impl Binder<'_> {
             // The lock needs the key of the row.
             self.level().used[columns.end - 1] = true;
         }
-        Ok(FromItem::new(source, columns))
+        let mut item = FromItem::new(source, columns);
+        if self.obeys_policies(table)? {
+            let commands = [privilege::SELECT, privilege::UPDATE];
+            let needed = if lock.is_some() { &commands } else { &commands[..1] };
+            self.hide_rows(&mut item, table, self.role, needed)?;
+        }
+        Ok(item)
     }
 
     /// Adds fields whose expressions are their columns within a part of the wide row.
@@ -300,21 +306,17 @@ impl Binder<'_> {
             if self.literals.is_some() && self.names.stored().system_table(name).is_none() {
                 return Err(Error::unsupported("this name without its schema in a view"));
             }
+            if let Some(extension) = self.names.clone().extension(table.name) {
+                self.note_name(name, extension.oid, false);
+            }
             return self.system_table(table, alias);
         }
-        let is_system = name.schema.as_ref().map_or(name.name.starts_with("pg_"), |it| {
-            it == "pg_catalog" || it == "information_schema"
-        });
-        match self.names.clone().find(name) {
-            Ok((relation, oid)) if relation.oid() == oid => {
+        match self.names.clone().find(name)? {
+            (relation, oid) if relation.oid() == oid => {
                 self.note_name(name, oid, !has_alias);
                 self.user_relation(relation, alias, name.is_only)
             }
-            Ok(_) => fail!(WRONG_OBJECT, "\"{}\" is an index", name.name),
-            Err(_) if is_system => {
-                Err(Error::unsupported(format!("the system table {}", name.name)))
-            }
-            Err(error) => Err(error),
+            _ => fail!(WRONG_OBJECT, "\"{}\" is an index", name.name),
         }
     }
 

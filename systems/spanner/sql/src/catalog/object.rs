@@ -5,9 +5,10 @@ use spanner_values::Enumeration;
 
 use super::citext::CITEXT;
 use super::composite::Composite;
+use super::format::is_default;
 use super::relation::Method;
 use super::relation::{Check, Column, Table};
-use super::rights::{EVERYONE, PUBLIC, Properties, SUPERUSER, Securable};
+use super::rights::{DefaultGrants, EVERYONE, Grant, PUBLIC, Properties, SUPERUSER, Securable};
 use super::routine::Routine;
 
 /// The database `postgres`.
@@ -30,9 +31,13 @@ pub const TRIGRAMS: &str = "pg_trgm";
 pub const TRIGRAM_CLASSES: [(Method, &str); 2] =
     [(Method::Gin, "gin_trgm_ops"), (Method::Gist, "gist_trgm_ops")];
 
+/// The extension that counts statements, and its view.
+pub const STATEMENTS: &str = "pg_stat_statements";
+
 /// Each extension with its version and its description.
-pub const EXTENSIONS: [(&str, &str, &str); 4] = [
+pub const EXTENSIONS: [(&str, &str, &str); 5] = [
     (CITEXT, "1.6", "data type for case-insensitive character strings"),
+    (STATEMENTS, "1.10", "track planning and execution statistics of all SQL statements executed"),
     (TRIGRAMS, "1.6", "text similarity measurement and index searching based on trigrams"),
     ("pgcrypto", "1.3", "cryptographic functions"),
     ("uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"),
@@ -106,6 +111,8 @@ pub struct Role {
     pub valid_until: Option<i64>,
     pub member_of: Vec<u32>,
     pub settings: Vec<Setting>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub default_grants: Vec<DefaultGrants>,
 }
 
 /// A setting with which sessions start.
@@ -231,7 +238,7 @@ impl Object {
     fn open_schema(oid: u32, name: &str, database: u32, owner: u32) -> Object {
         let mut schema = Object::new(oid, name, Kind::Schema { database, is_temporary: false });
         schema.properties.owner = owner;
-        schema.properties.change(Securable::Schema, EVERYONE, "U", true);
+        schema.properties.change(Securable::Schema, &Grant::new(EVERYONE, "U"), true);
         schema
     }
 }

@@ -63,7 +63,6 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "create table t (a numeric primary key, b int); create table c (a numeric references t)",
     );
     for text in [
-        "alter table t alter a type numeric(5, 0)",
         "alter table t alter b type bigint using 0, alter a type numeric using b",
         "alter table c add b int; alter table c alter a type numeric, alter b type int using a",
         "select (select count(*) filter (where b > 0)) from t",
@@ -95,10 +94,8 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "create extension pg_trgm; select similarity('a', 'b')",
         "select 'a'::text % 'b'",
         "select pg_export_snapshot()",
-        "select ctid from t",
+        "select xmin from t",
         "select * from postgres.user.t",
-        "select relfilenode from pg_class",
-        "select idx_scan from pg_stat_user_indexes",
         "set client_encoding = 'SJIS'",
         "declare c cursor with hold for select 1; fetch c; fetch first from c",
         "select lower((coalesce(row('É' collate \"C\"))).f1)",

@@ -7,6 +7,7 @@ mod composites;
 mod constraint;
 mod create;
 mod databases;
+mod default_grants;
 mod drop;
 mod grants;
 mod index;
@@ -17,6 +18,7 @@ mod methods;
 mod objects;
 mod partitions;
 mod places;
+mod policies;
 mod references;
 mod roles;
 mod routine_uses;
@@ -36,7 +38,9 @@ use spanner_values::stored::{decode_row, encode_key};
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, check_stored_constant};
-use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
+use crate::catalog::{
+    Catalog, FIRST_OID, Object, Properties, Relation, STATEMENTS, Table, index_prefix,
+};
 use crate::logical::{Query, Rules, Work};
 use crate::plan::{PhysicalPlan, plan};
 use crate::run::{Context, Frame, Operator, RowChange, SessionState, Spool, TablePages};
@@ -59,6 +63,9 @@ impl Context {
                 self.edit().header.version = version + 1;
                 self.check_session()?;
                 self.ask_for_old_nodes().await?;
+                if let Some(feature) = feature_of_release_5(definition) {
+                    self.transaction.require_release_5(feature).await?;
+                }
                 let before = self.before_alteration(definition);
                 let catalog = self.catalog();
                 let mark = self.transaction.buffer.mark();
@@ -69,6 +76,11 @@ impl Context {
                 if let Some(before) = before {
                     self.respell_routine_uses(&before)?;
                 }
+                if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
+                    let feature = "a foreign key between char(n) and another type";
+                    self.transaction.require_release_5(feature).await?;
+                }
+                self.grant_defaults(&catalog);
                 self.inherit_triggers()?;
                 self.check_temporary_references()?;
                 self.check_tables_in_use(&catalog, mark)?;
@@ -185,7 +197,9 @@ impl Context {
             Definition::Comment { target, text } => self.comment(target, text.clone()),
             Definition::Routine(definition) => Box::pin(self.define_routine(definition)).await,
             Definition::Trigger(definition) => self.define_trigger(definition),
+            Definition::Policy(definition) => Box::pin(self.define_policy(definition)).await,
             Definition::Grant(grant) => self.grant(grant),
+            Definition::DefaultGrant(grant) => self.alter_default_grants(grant),
             Definition::GrantRoles { roles, members, is_granted } => {
                 self.grant_roles(roles, members, *is_granted)
             }
@@ -460,8 +474,37 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::CreateMaterializedView(view) => std::slice::from_ref(&view.name),
         Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => subjects(inner),
         Definition::Grant(grant) => &grant.names,
+        Definition::Policy(policy) => std::slice::from_ref(&policy.table),
         _ => &[],
     }
+}
+
+/// Names the feature of a definition that would make release 4 refuse the catalog.
+fn feature_of_release_5(definition: &Definition) -> Option<&'static str> {
+    let forces = |it: &ast::Alteration| matches!(it, ast::Alteration::ForceRowSecurity(true));
+    match definition {
+        Definition::Policy(it) if matches!(it.action, ast::PolicyAction::Create { .. }) => {
+            Some("a policy")
+        }
+        Definition::Alter { alterations, .. } if alterations.iter().any(forces) => {
+            Some("FORCE ROW LEVEL SECURITY")
+        }
+        Definition::CreateExtension { name, .. } if name == STATEMENTS => Some(STATEMENTS),
+        Definition::DefaultGrant(_) => Some("ALTER DEFAULT PRIVILEGES"),
+        Definition::Grant(it) if it.is_granted && it.option.is_named => Some("GRANT OPTION"),
+        Definition::Routine(routine)
+            if let ast::RoutineDefinition::Grant(it) = &**routine
+                && it.is_granted
+                && it.option.is_named =>
+        {
+            Some("GRANT OPTION")
+        }
+        _ => None,
+    }
+}
+
+fn has_mixed_key(catalog: &Catalog) -> bool {
+    catalog.foreign_keys().any(|(_, key)| key.mixes_padding)
 }
 
 fn is_relation(kind: ObjectKind) -> bool {
