@@ -160,6 +160,9 @@ fn convert_binary(
             return convert(bytes);
         }
         Type::Enum(_) => return convert(bytes),
+        Type::TsVector | Type::TsQuery => {
+            return Err(Error::unsupported(format!("a binary {ty} in this client encoding")));
+        }
         Type::Array(element) => {
             let dimensions = copy_word(rest, &mut converted)?;
             // A flag for NULL and a type follow, and two bounds for each dimension.

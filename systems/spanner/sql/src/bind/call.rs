@@ -193,6 +193,7 @@ impl Binder<'_> {
         if let Body::Window = function.body {
             fail!(WRONG_OBJECT, "window function {name} requires an OVER clause");
         }
+        self.check_trigram_operator(function)?;
         let declared = declared_result(function, &arguments);
         let arguments = self.inputs(function, arguments, types)?;
         self.sequence_calls.note(name, &arguments);

@@ -240,7 +240,8 @@ impl Binder<'_> {
         let is_text = |it: &Typed| it.ty.category().0 == 'S' || it.ty == Type::Unknown;
         let has_literal = operands.iter().any(|it| it.ty == Type::Unknown);
         let is_other = |it: &Typed| {
-            let takes_literal = it.ty == Type::Jsonb || it.ty.is_bits();
+            let takes_literal =
+                matches!(it.ty, Type::Jsonb | Type::TsVector | Type::TsQuery) || it.ty.is_bits();
             it.ty.element().is_some() || it.ty == Type::Bytea || takes_literal && has_literal
         };
         if symbol == "||" && operands.iter().any(is_text) && !operands.iter().any(is_other) {

@@ -22,12 +22,12 @@ impl Binder<'_> {
         let mut definitions = table.indexes.iter();
         indexes.retain(|rule| {
             let index = definitions.next().expect("Each index has a rule.");
-            rule.has_entries && self.catalog.is_complete(table, index)
+            rule.is_usable() && self.catalog.is_complete(table, index)
         });
         let of_members = family.iter().flat_map(|it| &it.members).flat_map(|it| &it.indexes);
         self.needs_literals |= indexes.iter().chain(of_members).any(|it| {
             let has_expression = it.keys.iter().any(|key| !matches!(key, Expr::Column(_)));
-            it.has_entries && (it.predicate.is_some() || has_expression)
+            it.is_usable() && (it.predicate.is_some() || has_expression)
         });
         Ok(Source::Table(TableSource { table: table.clone(), indexes, lock, family }))
     }
@@ -44,7 +44,7 @@ impl Binder<'_> {
             (member.keys, member.types) = self.partition_keys(&member.table)?;
             if !member.table.is_partitioned() {
                 member.indexes = self.index_rules(&member.table)?;
-                member.indexes.retain(|it| it.has_entries);
+                member.indexes.retain(|it| it.is_usable());
             }
             let indexes = member.indexes.iter_mut();
             let of_indexes = indexes.flat_map(|it| it.keys.iter_mut().chain(&mut it.predicate));

@@ -61,7 +61,7 @@ impl Binder<'_> {
         let mut rules = Vec::new();
         for index in &table.indexes {
             let keys = index.keys.iter().map(|(key, _)| self.key(table, key));
-            let (mut keys, types): (Vec<_>, _) = keys.collect::<Result<_>>()?;
+            let (mut keys, types): (Vec<_>, Vec<_>) = keys.collect::<Result<_>>()?;
             let mut predicate = index
                 .predicate
                 .as_ref()
@@ -69,6 +69,7 @@ impl Binder<'_> {
                 .transpose()?
                 .map(|it| it.expr);
             keys.iter_mut().chain(&mut predicate).for_each(without_user_types);
+            let classes = types.iter().enumerate().map(|(place, ty)| index.term_class(place, *ty));
             rules.push(IndexRule {
                 name: index.name.clone(),
                 number: index.number,
@@ -76,6 +77,7 @@ impl Binder<'_> {
                 is_deferrable: index.is_deferrable(),
                 has_equal_nulls: index.has_equal_nulls,
                 has_entries: index.method.has_entries(),
+                classes: if index.is_inverted { classes.collect() } else { Vec::new() },
                 keys,
                 types,
                 predicate,

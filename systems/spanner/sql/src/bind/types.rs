@@ -18,7 +18,8 @@ impl Binder<'_> {
     /// Converts an expression to a type for which it has a cast.
     pub fn convert(&mut self, typed: Typed, to: Type) -> Result<Expr> {
         let base = to.scalar();
-        if base.is_oid_alias() && !self.environment.names.has_names_of(base) {
+        let has_names = base == Type::Regconfig || self.environment.names.has_names_of(base);
+        if base.is_oid_alias() && !has_names {
             return Err(Error::unsupported(format!("the type {base}")));
         }
         self.has_user_types |=
@@ -217,7 +218,7 @@ impl Binder<'_> {
 
 /// Returns whether the text of a type's values is a name that users define.
 fn is_in_catalog(ty: Type) -> bool {
-    ty.is_oid_alias() && ty != Type::Regtype
+    ty.is_oid_alias() && !matches!(ty, Type::Regtype | Type::Regconfig)
 }
 
 /// Returns the type in which two values are compared.

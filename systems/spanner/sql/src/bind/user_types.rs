@@ -1,32 +1,29 @@
 //! The names of the types and functions that users add.
 
 use spanner_syntax::ast::{self, Name, UserType};
-use spanner_values::{Error, Expr, Result, Type, code, fail};
+use spanner_values::{Error, Expr, Function, Result, Type, code, fail};
 
 use super::Binder;
 use super::literals::NameUse;
-use crate::catalog::{Declared, Kind, TypeOid};
+use crate::catalog::{Declared, Kind, TRIGRAMS, TypeOid};
 use crate::logical::Typed;
 
 /// The functions of each extension, and whether they work.
-const EXTENSION_FUNCTIONS: [(&str, &str, bool); 5] = [
-    (
-        "pg_trgm",
-        "set_limit show_limit show_trgm similarity strict_word_similarity word_similarity",
-        false,
-    ),
+const EXTENSION_FUNCTIONS: [(&str, &str, bool); 6] = [
+    ("pg_trgm", "show_limit show_trgm similarity strict_word_similarity word_similarity", true),
+    ("pg_trgm", "set_limit", false),
     (
         "uuid-ossp",
         "uuid_generate_v3 uuid_generate_v4 uuid_generate_v5 uuid_nil uuid_ns_dns uuid_ns_oid \
          uuid_ns_url uuid_ns_x500",
         true,
     ),
-    ("pgcrypto", "digest gen_random_uuid hmac", true),
+    ("pgcrypto", "crypt digest gen_random_bytes gen_random_uuid gen_salt hmac", true),
     ("uuid-ossp", "uuid_generate_v1 uuid_generate_v1mc", false),
     (
         "pgcrypto",
-        "armor crypt dearmor decrypt decrypt_iv encrypt encrypt_iv gen_random_bytes \
-         gen_salt pgp_armor_headers pgp_key_id pgp_pub_decrypt pgp_pub_decrypt_bytea \
+        "armor dearmor decrypt decrypt_iv encrypt encrypt_iv \
+         pgp_armor_headers pgp_key_id pgp_pub_decrypt pgp_pub_decrypt_bytea \
          pgp_pub_encrypt pgp_pub_encrypt_bytea pgp_sym_decrypt pgp_sym_decrypt_bytea \
          pgp_sym_encrypt pgp_sym_encrypt_bytea",
         false,
@@ -133,6 +130,20 @@ impl Binder<'_> {
             None if is_built_in => Ok(false),
             None => fail!(UNDEFINED_FUNCTION, "function {} does not exist", name.name),
         }
+    }
+
+    /// Fails if an operator is one of `pg_trgm`, and that is not installed.
+    pub(super) fn check_trigram_operator(&mut self, operator: &Function) -> Result<()> {
+        let symbol = operator.name;
+        if operator.arguments != [Type::Text; 2] || !symbol.contains('%') && !symbol.contains("<->")
+        {
+            return Ok(());
+        }
+        self.has_user_types |= !self.names.scope.is_stored;
+        if self.names.extension(TRIGRAMS).is_none() {
+            fail!(UNDEFINED_FUNCTION, "operator does not exist: text {symbol} text");
+        }
+        Ok(())
     }
 
     /// Notes the relation that a statement changes. No query of WITH can hide it.

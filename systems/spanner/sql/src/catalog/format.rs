@@ -5,6 +5,7 @@
 //! Version 3 is the JSON of an object that is not a relation, or the OID of a dropped built-in one.
 //! Version 4 is version 2 with more types of columns, and with collations. A node would take a type
 //! that it lacks for text, so a new type needs a new version.
+//! Version 5 is version 2 or 3 with the types of text search, and with inverted indexes.
 //!
 //! A relation is written as version 1 if that loses nothing. So the nodes of earlier releases read
 //! every catalog that uses no new feature. A node refuses a field or a kind that it does not know,
@@ -19,12 +20,13 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use spanner_values::{Error, Result, Type, error};
 
-use super::{Object, Relation, version_1};
+use super::{Kind, Object, Relation, version_1};
 
 const POSITIONAL: u8 = 1;
 const NAMED: u8 = 2;
 const OBJECT: u8 = 3;
 const MORE_TYPES: u8 = 4;
+const SEARCH: u8 = 5;
 
 /// The value of a key of the catalog.
 #[derive(Serialize, Deserialize)]
@@ -56,6 +58,9 @@ pub fn encode_relation(relation: &Relation) -> Bytes {
             version = MORE_TYPES;
         }
     }
+    if relation.needs_release_5() {
+        version = SEARCH;
+    }
     if version == POSITIONAL
         && let Some(old) = version_1::Relation::of(relation)
         && old.clone().into_current() == *relation
@@ -66,7 +71,8 @@ pub fn encode_relation(relation: &Relation) -> Bytes {
 }
 
 pub fn encode_object(object: &Arc<Object>) -> Bytes {
-    encode_json(OBJECT, &Entry::Object(object.clone()))
+    let version = if object.needs_release_5() { SEARCH } else { OBJECT };
+    encode_json(version, &Entry::Object(object.clone()))
 }
 
 /// Encodes that a built-in object is gone.
@@ -78,6 +84,10 @@ pub fn encode_dropped(oid: u32) -> Bytes {
 pub fn decode_entry(bytes: &[u8]) -> Result<Entry> {
     let entry = match bytes {
         [NAMED | MORE_TYPES, json @ ..] => serde_json::from_slice(json).map(Entry::Relation),
+        [SEARCH, json @ ..] => {
+            let relation = serde_json::from_slice(json).map(Entry::Relation);
+            relation.or_else(|_| serde_json::from_slice(json))
+        }
         [OBJECT, json @ ..] => serde_json::from_slice(json),
         _ => Ok(Entry::Relation(decode::<version_1::Relation>(bytes)?.into_current())),
     };
@@ -87,6 +97,33 @@ pub fn decode_entry(bytes: &[u8]) -> Result<Entry> {
 /// Returns whether a field can be left out.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+impl Relation {
+    /// Returns whether it has a type of text search or an inverted index.
+    pub fn needs_release_5(&self) -> bool {
+        let is_inverted =
+            matches!(self, Relation::Table(it) if it.indexes.iter().any(|it| it.is_inverted));
+        is_inverted || self.columns().iter().any(|it| !it.is_dropped && is_of_search(it.type_oid))
+    }
+}
+
+impl Object {
+    /// Returns whether it has a type of text search.
+    pub fn needs_release_5(&self) -> bool {
+        match &self.kind {
+            Kind::Domain(domain) => is_of_search(domain.base.type_oid),
+            Kind::Composite(it) => it.attributes.iter().any(|it| is_of_search(it.type_oid)),
+            Kind::Routine(it) => {
+                is_of_search(it.result) || it.parameters.iter().any(|it| is_of_search(it.type_oid))
+            }
+            _ => false,
+        }
+    }
+}
+
+fn is_of_search(oid: u32) -> bool {
+    Type::from_oid(oid).is_some_and(|it| first_version_with(it) == SEARCH)
 }
 
 /// Returns the first version whose readers all know a type.
@@ -99,9 +136,10 @@ fn first_version_with(ty: Type) -> u8 {
         | Regclass | Regtype | Regnamespace | Int2Vector | OidVector | Json | Record | Void
         | Unknown | Any => POSITIONAL,
         Jsonb | Inet | Cidr | Macaddr | TimeTz | Regproc | Regprocedure | Regoper | Regoperator
-        | Regrole | Regconfig | Regdictionary | Regcollation | Xid | Aclitem | NodeTree
-        | Composite(_) | Enum(_) => NAMED,
+        | Regrole | Regdictionary | Regcollation | Xid | Aclitem | NodeTree | Composite(_)
+        | Enum(_) => NAMED,
         Bit | Varbit | Jsonpath | Range(_) | Citext | Xid8 => MORE_TYPES,
+        TsVector | TsQuery | Regconfig => SEARCH,
     }
 }
 

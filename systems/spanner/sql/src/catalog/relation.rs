@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use spanner_values::{Result, Type, error, fail};
+use spanner_values::{Result, TermClass, Type, error, fail};
 
 use super::TypeOid;
 use super::format::is_default;
@@ -142,6 +142,9 @@ pub struct Index {
     /// The index of the partitioned table of which it is a part.
     #[serde(skip_serializing_if = "is_default")]
     pub inherited_from: Option<u32>,
+    /// Whether it has an entry for each term of a row. A `gin` or `gist` index of release 4 has none.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_inverted: bool,
 }
 
 /// The access method that an index was declared with.
@@ -510,7 +513,7 @@ impl Method {
         }
     }
 
-    /// Returns whether its indexes have entries. The others are only definitions.
+    /// Returns whether its indexes have an entry for each row, in the order of their keys.
     pub fn has_entries(self) -> bool {
         matches!(self, Method::Btree | Method::Hash)
     }
@@ -523,6 +526,19 @@ impl Index {
 
     pub fn is_deferrable(&self) -> bool {
         self.timing != Timing::NotDeferrable
+    }
+
+    /// Returns the class by which an inverted index finds the terms of a key, if that has any.
+    pub fn term_class(&self, place: usize, ty: Type) -> Option<TermClass> {
+        Some(match (self.method, self.classes.get(place).and_then(Option::as_deref), ty) {
+            (_, Some("gin_trgm_ops" | "gist_trgm_ops"), _) => TermClass::Trigrams,
+            (_, Some("jsonb_path_ops"), _) => TermClass::Paths,
+            (Method::Gin | Method::Gist, _, Type::TsVector) => TermClass::Lexemes,
+            (Method::Gin, _, Type::Jsonb) => TermClass::PathsAndNames,
+            (Method::Gin, _, Type::Array(_)) => TermClass::Elements,
+            (Method::Gin, ..) => TermClass::Whole,
+            _ => return None,
+        })
     }
 
     /// Returns its columns, unless a key is an expression.

@@ -149,6 +149,16 @@ impl Parameter {
 }
 
 impl Trigger {
+    /// The OIDs and the names of the built-in functions of triggers. Each fills a `tsvector`. The
+    /// second takes its configuration from a column.
+    pub const BUILT_IN: [(u32, &str); 2] =
+        [(3752, "tsvector_update_trigger"), (3753, "tsvector_update_trigger_column")];
+
+    /// Returns the name of its function, if that is built in.
+    pub fn built_in_name(&self) -> Option<&'static str> {
+        Self::BUILT_IN.iter().find(|it| it.0 == self.function).map(|it| it.1)
+    }
+
     /// The operations in the order of their bits, with their keywords.
     pub const OPERATIONS: [(Operation, &str); 4] = [
         (Operation::Insert, "INSERT"),

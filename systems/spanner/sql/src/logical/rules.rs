@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use spanner_values::{Error, Expr, Type, Value};
+use spanner_values::{Error, Expr, TermClass, Type, Value};
 
 use crate::catalog::{PartitionBound, Table};
 
@@ -41,7 +41,10 @@ pub struct IndexRule {
     pub is_unique: bool,
     pub is_deferrable: bool,
     pub has_equal_nulls: bool,
+    /// Whether it has an entry for each row, in the order of the keys.
     pub has_entries: bool,
+    /// If it is inverted, the class of each key that has terms. Otherwise it is empty.
+    pub classes: Vec<Option<TermClass>>,
     pub keys: Vec<Expr>,
     pub types: Vec<Type>,
     pub predicate: Option<Expr>,
@@ -57,6 +60,15 @@ impl BoundRule {
 }
 
 impl IndexRule {
+    pub fn is_inverted(&self) -> bool {
+        !self.classes.is_empty()
+    }
+
+    /// Returns whether it is more than a definition.
+    pub fn is_usable(&self) -> bool {
+        self.has_entries || self.is_inverted()
+    }
+
     /// Returns whether two rows with these indexed values are duplicates.
     pub fn counts(&self, values: &[Value]) -> bool {
         self.has_equal_nulls || !values.contains(&Value::Null)

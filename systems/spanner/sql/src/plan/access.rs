@@ -6,9 +6,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use spanner_values::{Comparison, Expr, Styles, Type};
+use spanner_values::{Comparison, Expr, Styles, TermClass, Type};
 
-use super::estimate::{ASSUMED_ROWS, array_length};
+use super::estimate::{ASSUMED_ROWS, SEARCH_SELECTIVITY, array_length};
+use super::inverted::{InvertedScan, TermCondition};
 use super::{Planner, Subqueries};
 use crate::catalog::Table;
 use crate::logical::predicates::{arms, conjuncts, is_volatile, reads_outer, simplify};
@@ -67,6 +68,8 @@ pub struct Path {
     pub bounds: Vec<(Bound, Expr)>,
     /// If it has any, it is the union of these paths, which can find the same row.
     pub arms: Vec<Path>,
+    /// If it has one, that finds its rows, and its index is the first of those that it reads.
+    pub search: Option<Box<InvertedScan>>,
     pub is_reversed: bool,
     pub is_ordered: bool,
     /// The fraction of the table that it reads.
@@ -232,18 +235,26 @@ impl StoredTable {
         best
     }
 
-    /// Returns the best path through one index.
+    /// Returns the best path through one index, or through the inverted ones together.
     pub fn best_path(&self, wanted: Wanted) -> Path {
         let mut best = Path { selectivity: 1.0, ..Path::default() };
+        let mut conditions = Vec::new();
         for index in &self.indexes {
-            if index.predicate.iter().all(|needed| is_implied(needed, wanted.predicates)) {
+            if !index.predicate.iter().all(|needed| is_implied(needed, wanted.predicates)) {
+                continue;
+            } else if index.rule.is_inverted() {
+                let is_value = &|it: &Expr| wanted.is_value(it);
+                let find =
+                    |it: &&Expr| TermCondition::find(it, (&index.rule, &index.keys), is_value);
+                conditions.extend(wanted.predicates.iter().filter_map(find));
+            } else {
                 let path = self.through(index, wanted);
                 if path.rank() < best.rank() {
                     best = path;
                 }
             }
         }
-        best
+        best.or_search(conditions)
     }
 
     /// Chooses a path for each member by the predicates, and by the values that the root seeks.
@@ -261,7 +272,8 @@ impl StoredTable {
             }
             KeyValue::Null => Expr::IsNull(key.clone().into()),
         });
-        let sought = Vec::from_iter(sought);
+        let searched = path.search.iter().flat_map(|it| &it.conditions);
+        let sought = Vec::from_iter(sought.chain(searched.map(|it| it.predicate.clone())));
         let predicates = &Vec::from_iter(sought.iter().chain(predicates));
         let is_known = &|column| !self.columns.contains(&column);
         let subqueries = &Subqueries::default();
@@ -292,8 +304,7 @@ impl StoredTable {
     }
 
     fn through(&self, index: &PlacedIndex, wanted: Wanted) -> Path {
-        let is_value =
-            |it: &Expr| !is_volatile(it) && it.columns().into_iter().all(wanted.is_known);
+        let is_value = |it: &Expr| wanted.is_value(it);
         let total = self.trusted_rows().unwrap_or(ASSUMED_ROWS);
         let mut path = Path { index: Some(index.rule.clone()), ..Path::default() };
         let mut rows =
@@ -336,6 +347,13 @@ impl StoredTable {
     }
 }
 
+impl Wanted<'_> {
+    /// Returns whether an expression has one value during the read.
+    fn is_value(&self, expr: &Expr) -> bool {
+        !is_volatile(expr) && expr.columns().into_iter().all(self.is_known)
+    }
+}
+
 impl Path {
     /// Returns whether each read is of one key. A unique index can hold NULL many times.
     pub fn is_point(&self) -> bool {
@@ -357,7 +375,26 @@ impl Path {
         self.equal.iter().any(|value| match value {
             KeyValue::One(expr) | KeyValue::Many(expr) => expr.contains(test),
             KeyValue::Null => false,
-        })
+        }) || self.operands().any(|it| it.contains(test))
+    }
+
+    /// Returns the operands of its search.
+    fn operands(&self) -> impl Iterator<Item = &Expr> {
+        self.search.iter().flat_map(|it| &it.conditions).map(|it| &it.operand)
+    }
+
+    /// Returns a search with some conditions if that seems cheaper, or else itself. A search takes
+    /// calls of its own for each row of a join, so it never replaces a lookup.
+    fn or_search(self, conditions: Vec<TermCondition>) -> Path {
+        let Some(first) = conditions.first() else { return self };
+        let has_terms = conditions.iter().any(|it| it.class != TermClass::Whole);
+        let selectivity = if has_terms { SEARCH_SELECTIVITY } else { MAX_EQUAL_SELECTIVITY };
+        let path = Path { index: Some(first.index.clone()), selectivity, ..Path::default() };
+        let varies = &mut |part: &Expr| matches!(part, Expr::Column(_) | Expr::Outer(_));
+        if self.is_point() || self.seeks(varies) || self.rank() <= path.rank() {
+            return self;
+        }
+        Path { search: Some(InvertedScan { conditions, fallback: self }.into()), ..path }
     }
 
     /// Returns whether other rows narrow it by anything but equalities with these values.
@@ -370,6 +407,7 @@ impl Path {
         };
         self.equal.iter().any(is_extra)
             || self.bounds.iter().any(|(_, value)| varies(value))
+            || self.operands().any(varies)
             || self.arms.iter().any(|arm| arm.is_narrower_than(&[]))
     }
 
@@ -464,6 +502,6 @@ fn bound<'a>(predicate: &'a Expr, key: &Expr) -> Option<(Bound, &'a Expr)> {
     }
 }
 
-fn is_key(expr: &Expr, key: &Expr) -> bool {
+pub(super) fn is_key(expr: &Expr, key: &Expr) -> bool {
     expr == key || matches!(expr, Expr::Cast(a, b, inner) if a.is_stored_as(*b) && **inner == *key)
 }

@@ -21,6 +21,7 @@ const ARRAY_LENGTH: f64 = 3.0;
 const EQUAL_SELECTIVITY: f64 = 0.01;
 const RANGE_SELECTIVITY: f64 = 0.3;
 const PATTERN_SELECTIVITY: f64 = 0.1;
+pub const SEARCH_SELECTIVITY: f64 = 0.005;
 const OTHER_SELECTIVITY: f64 = 0.5;
 
 /// No predicate is assumed to reject all rows.
@@ -74,6 +75,7 @@ impl Estimator<'_> {
             }
             Expr::IsNull(tested) => self.null_selectivity(tested).unwrap_or(OTHER_SELECTIVITY),
             Expr::Call(function, _) if function.name.starts_with("~~") => PATTERN_SELECTIVITY,
+            Expr::Call(function, _) if function.name == "@@" => SEARCH_SELECTIVITY,
             Expr::Not(inner) => 1.0 - self.selectivity(inner),
             Expr::And(predicates) => self.joint_selectivity(predicates),
             Expr::Or(arms) => {

@@ -297,6 +297,11 @@ fn title(plan: &Plan) -> String {
 }
 
 fn path_title(path: &Path, table: &str) -> String {
+    if let Some(search) = &path.search {
+        let names = search.conditions.iter().map(|it| it.index.name.as_str());
+        let names = Vec::from_iter(std::collections::BTreeSet::from_iter(names)).join(", ");
+        return format!("Inverted Index Scan using {names} on {table}");
+    }
     match &path.index {
         None if path.arms.is_empty() => format!("Seq Scan on {table}"),
         None => format!("Index Union on {table}"),

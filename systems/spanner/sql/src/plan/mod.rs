@@ -29,6 +29,7 @@ mod access;
 mod dependence;
 mod estimate;
 mod explain;
+mod inverted;
 mod items;
 mod joins;
 mod markup;
@@ -49,6 +50,7 @@ use crate::statistics::{PlanBasis, Statistics};
 
 pub use access::{Bound, KeyValue, Partitions, Path, Scan};
 pub use explain::{Explanation, Profile};
+pub use inverted::InvertedScan;
 pub use order::MAX_NARROWING_ROWS;
 pub use physical::*;
 use subqueries::Subqueries;

@@ -18,14 +18,17 @@ use super::{Context, SessionState, TablePages, duplicate_error};
 use crate::activity::Progress;
 use crate::catalog::{Table, index_prefix};
 use crate::database::IndexBuild;
-use crate::logical::Rules;
 use crate::logical::predicates::is_volatile;
+use crate::logical::{IndexRule, Rules};
 use crate::store::{
     Access, Cursor, Entry, Isolation, Locked, PAGE_ROWS, Transaction, prefix_span, refusal_error,
 };
 
 /// About the memory that a buffered write takes beside its key and value.
 const WRITE_BYTES: usize = 200;
+
+/// The assumed bytes of a row for each of its terms. A trigram takes one, and a lexeme about ten.
+const TERM_BYTES: usize = 2;
 
 /// The bytes of writes below which a table is never filled in batches.
 pub(super) const LEAST_STAGED_BYTES: usize = 1 << 20;
@@ -122,21 +125,25 @@ impl SessionState {
         self.transaction.buffer.write(marker, None, false)
     }
 
-    /// Returns the key of a stored row in an index, and the row if no other may have that key.
-    pub(super) fn entry_of(
+    /// Returns the keys of a stored row in an index, each with the row if no other may have it.
+    pub(super) fn entries_of(
         &self,
         rules: &Rules,
         place: usize,
         (row_key, value): &Entry,
-    ) -> Result<Option<(Bytes, Option<Row>)>> {
+    ) -> Result<Vec<(Bytes, Option<Row>)>> {
         let mut row = vec![Value::Null; rules.table.columns.len()];
         decode_row(value, |column| !rules.table.columns[column].is_dropped, &mut row)?;
-        Ok(match self.index_key(rules, &rules.indexes[place], &row)? {
-            None => None,
-            Some((key, true)) => Some((key.into(), Some(row))),
+        let index = &rules.indexes[place];
+        Ok(match self.index_key(rules, index, &row)? {
+            None => {
+                let keys = self.postings(rules, index, row_key, &row)?;
+                keys.into_iter().map(|key| (key, None)).collect()
+            }
+            Some((key, true)) => vec![(key.into(), Some(row))],
             Some((mut key, false)) => {
                 key.extend_from_slice(&row_key[crate::INDEX_PREFIX_BYTES..]);
-                Some((key.into(), None))
+                vec![(key.into(), None)]
             }
         })
     }
@@ -147,42 +154,53 @@ impl SessionState {
         progress: &mut Progress,
     ) -> Result<()> {
         let Staging { rules, place, marker, own, rows } = staging;
-        for rows in std::mem::take(rows).chunks(BATCH_PAGES * self.transaction.page_rows()) {
+        let rows = std::mem::take(rows);
+        let mut rest = &rows[..];
+        while !rest.is_empty() {
             let (batch, found) = self.begin_batch(marker, Lock::Exclusive.into()).await?;
             if found != *own {
                 return Err(displaced());
             }
-            let outcome = self.stage_entries(batch, rules, *place, rows).await;
+            let outcome = self.stage_entries(batch, rules, *place, rest).await;
             if outcome.as_ref().is_err_and(|error| error.code == code::UNIQUE) {
                 // Otherwise the table's next index removes the entries.
                 _ = self.remove_entries(marker, own).await;
             }
-            outcome?;
-            progress.advance(rows.len());
+            let count = outcome?;
+            rest = &rest[count..];
+            progress.advance(count);
         }
         Ok(())
     }
 
+    /// Writes the entries of as many rows as fill a batch, and returns the number of those rows.
     async fn stage_entries(
         &mut self,
         mut batch: Transaction,
         rules: &Rules,
         place: usize,
         rows: &[Entry],
-    ) -> Result<()> {
+    ) -> Result<usize> {
         let index = &rules.indexes[place];
         let mut keyed = Vec::new();
-        for stored in rows {
-            self.tick(1).await?;
-            let Some((key, unique)) = self.entry_of(rules, place, stored)? else { continue };
-            let is_unique = unique.is_some();
-            if let Some(row) = unique {
-                if batch.written(&key).await?.is_some() {
-                    return Err(duplicate_error(rules, index, &row, &self.environment));
+        let mut count = 0;
+        let mut work = 0;
+        while count < rows.len() && work < BATCH_PAGES * self.transaction.page_rows() {
+            let stored = &rows[count];
+            let entries = self.entries_of(rules, place, stored)?;
+            count += 1;
+            work += entries.len().max(1);
+            self.tick(entries.len().max(1)).await?;
+            for (key, unique) in entries {
+                let is_unique = unique.is_some();
+                if let Some(row) = unique {
+                    if batch.written(&key).await?.is_some() {
+                        return Err(duplicate_error(rules, index, &row, &self.environment));
+                    }
+                    keyed.push((key.clone(), row));
                 }
-                keyed.push((key.clone(), row));
+                batch.buffer.write(key, Some(stored.0.clone()), is_unique)?;
             }
-            batch.buffer.write(key, Some(stored.0.clone()), is_unique)?;
         }
         match batch.commit().await? {
             Err(Refusal::Exists(key))
@@ -190,7 +208,7 @@ impl SessionState {
             {
                 Err(duplicate_error(rules, index, row, &self.environment))
             }
-            outcome => outcome.map(drop).map_err(batch_error),
+            outcome => outcome.map(|_| count).map_err(batch_error),
         }
     }
 
@@ -336,8 +354,9 @@ impl Context {
 }
 
 /// Estimates the memory of the buffered index entries of some rows.
-pub fn index_bytes(rows: &[Entry]) -> usize {
-    rows.iter().map(|(key, _)| WRITE_BYTES + 3 * key.len()).sum()
+pub fn index_bytes(index: &IndexRule, rows: &[Entry]) -> usize {
+    let entries = |row: &Bytes| if index.is_inverted() { 1 + row.len() / TERM_BYTES } else { 1 };
+    rows.iter().map(|(key, row)| entries(row) * (WRITE_BYTES + 3 * key.len())).sum()
 }
 
 fn rows_of(table: &Table) -> Cursor {

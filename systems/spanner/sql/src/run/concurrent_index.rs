@@ -62,7 +62,7 @@ impl Context {
         let mut pages = TablePages::new(table);
         let least = self.transaction.database.sizes.staged_bytes.unwrap_or(LEAST_STAGED_BYTES);
         let mut rows = Vec::new();
-        while index_bytes(&rows) <= least {
+        while index_bytes(&rules.indexes[place], &rows) <= least {
             let Some(page) = pages.next(&mut reader, Access::Query).await? else {
                 return Ok(false);
             };
@@ -100,9 +100,10 @@ impl Context {
                         self.remove_entry(rules, place, &earlier).await?;
                     }
                 }
-                if !is_unchanged
-                    && let Some((key, unique)) = self.entry_of(rules, place, &current)?
-                {
+                if is_unchanged {
+                    continue;
+                }
+                for (key, unique) in self.entries_of(rules, place, &current)? {
                     let bytes = 2 * key.len() + row_bytes(unique.as_deref().unwrap_or_default());
                     self.frame.budget.take(size_of::<NewEntry>() + bytes)?;
                     entries.push(NewEntry {
@@ -120,7 +121,7 @@ impl Context {
     }
 
     async fn remove_entry(&mut self, rules: &Rules, place: usize, row: &Entry) -> Result<()> {
-        if let Some((key, _)) = self.entry_of(rules, place, row)? {
+        for (key, _) in self.entries_of(rules, place, row)? {
             self.transaction.buffer.write(key, None, false)?;
         }
         self.relieve_buffer().await?;

@@ -30,6 +30,24 @@ struct Place {
 }
 
 impl Place {
+    /// Appends an entry whose key has two parts, and returns its place.
+    fn append(key: [&[u8]; 2], row_key: &[u8], bytes: &mut Vec<u8>) -> Place {
+        let start = bytes.len();
+        key.iter().for_each(|part| bytes.extend_from_slice(part));
+        let mut head = [0; size_of::<u128>()];
+        for (place, byte) in head.iter_mut().zip(&bytes[start + INDEX_PREFIX_BYTES..]) {
+            *place = *byte;
+        }
+        let key_bytes = (bytes.len() - start) as u32;
+        bytes.extend_from_slice(row_key);
+        Place {
+            head: u128::from_be_bytes(head),
+            start,
+            key_bytes,
+            value_bytes: row_key.len() as u32,
+        }
+    }
+
     fn key(self, bytes: &[u8]) -> &[u8] {
         &bytes[self.start..][..self.key_bytes as usize]
     }
@@ -104,23 +122,14 @@ impl SessionState {
             self.tick(1).await?;
             row.fill(Value::Null);
             decode_row(value, |column| is_needed[column], &mut row)?;
-            let Some((key, is_unique)) = self.index_key(rules, index, &row)? else { continue };
-            let start = bytes.len();
-            bytes.extend_from_slice(&key);
-            if !is_unique {
-                bytes.extend_from_slice(&row_key[INDEX_PREFIX_BYTES..]);
+            if let Some((key, is_unique)) = self.index_key(rules, index, &row)? {
+                let suffix = if is_unique { &[] } else { &row_key[INDEX_PREFIX_BYTES..] };
+                places.push(Place::append([&key, suffix], row_key, &mut bytes));
             }
-            let mut head = [0; size_of::<u128>()];
-            for (place, byte) in head.iter_mut().zip(&bytes[start + INDEX_PREFIX_BYTES..]) {
-                *place = *byte;
-            }
-            places.push(Place {
-                head: u128::from_be_bytes(head),
-                start,
-                key_bytes: (bytes.len() - start) as u32,
-                value_bytes: row_key.len() as u32,
-            });
-            bytes.extend_from_slice(row_key);
+            let postings = self.postings(rules, index, row_key, &row)?;
+            places
+                .extend(postings.iter().map(|key| Place::append([key, &[]], row_key, &mut bytes)));
+            self.tick(postings.len()).await?;
             if bytes.len() > limit {
                 return Ok(None);
             }

@@ -353,7 +353,9 @@ impl Context {
 /// Returns whether a plan passes on the rows of one index in the order in which it reads them.
 fn is_streamed(plan: &Plan) -> bool {
     match plan {
-        Plan::Scan(scan) => scan.path.arms.is_empty() && scan.partitions.is_none(),
+        Plan::Scan(scan) => {
+            scan.path.arms.is_empty() && scan.path.search.is_none() && scan.partitions.is_none()
+        }
         Plan::Widen(input, ..) | Plan::Filter(input, _) | Plan::Project(input, _) => {
             is_streamed(input)
         }

@@ -19,17 +19,17 @@ use crate::store::{
 };
 
 /// The most rows that the cursors of one call ask for together.
-const CALL_ROWS: usize = 16 * PAGE_ROWS;
+pub(super) const CALL_ROWS: usize = 16 * PAGE_ROWS;
 
 /// The costs of a call and of each read in it, in rows of a plain scan.
-const CALL_WORK: usize = 32;
+pub(super) const CALL_WORK: usize = 32;
 const READ_WORK: usize = 2;
 
 /// The pages that a scan reads with ordinary calls. Its reader has then chosen its filter.
 const PLAIN_PAGES: usize = 2;
 
 /// The memory of a cursor, and that of a key in a set besides its bytes.
-const CURSOR_BYTES: usize = 200;
+pub(super) const CURSOR_BYTES: usize = 200;
 const SEEN_KEY_BYTES: usize = 64;
 
 #[derive(Default)]
@@ -95,8 +95,8 @@ impl Operator {
         let path = if is_union { &scan.path.arms[state.arms - 1] } else { &scan.path };
         let limit = want.max(state.count).min(PAGE_ROWS);
         // Several spans at once would mix their rows, and read far more than a LIMIT needs.
-        let is_batched =
-            path.is_point() || !path.is_ordered && limit >= context.transaction.page_rows();
+        let has_keys = matches!(state.cursors.front(), Some(Cursor::Key(_)));
+        let is_batched = has_keys || !path.is_ordered && limit >= context.transaction.page_rows();
         let count = if is_batched { limit } else { 1 }.min(state.cursors.len());
         let each = limit.min(CALL_ROWS / count.max(1));
         state.pages += usize::from(want >= context.transaction.page_rows());
@@ -326,10 +326,16 @@ impl Context {
     async fn table_cursors(
         &mut self,
         scan: &Scan,
-        (table, path): (u32, &Path),
+        (table, mut path): (u32, &Path),
         row: &[Value],
         has_scan_layout: bool,
     ) -> Result<Vec<Cursor>> {
+        if let Some(search) = &path.search {
+            match Box::pin(self.inverted_cursors(scan, (table, search), row)).await? {
+                Some(cursors) => return Ok(cursors),
+                None => path = &search.fallback,
+            }
+        }
         let mut prefixes = vec![index_prefix(table, path.index.as_ref().map_or(0, |it| it.number))];
         for wanted in &path.equal {
             let values = match self.key_values(wanted, row).await {
@@ -401,12 +407,17 @@ impl Context {
         cursors: &mut [Cursor],
         limit: usize,
     ) -> Result<Vec<Vec<Entry>>> {
-        if scan.lock.is_none_or(|it| !it.is_current) {
-            self.state.transaction.buffer.set_view(self.frame.view);
-        }
+        self.enter_view(scan);
         let pages = self.read_pages(scan, path, cursors, limit).await;
         self.transaction.buffer.set_view(None);
         pages
+    }
+
+    /// Hides the buffered writes that a scan must not see, until the view is reset.
+    pub(super) fn enter_view(&mut self, scan: &Scan) {
+        if scan.lock.is_none_or(|it| !it.is_current) {
+            self.state.transaction.buffer.set_view(self.frame.view);
+        }
     }
 
     async fn read_pages(
@@ -440,7 +451,7 @@ impl Context {
         Ok(pages)
     }
 
-    fn scan_access(&self, scan: &Scan) -> Access {
+    pub(super) fn scan_access(&self, scan: &Scan) -> Access {
         let Some(lock) = scan.lock else { return Access::Query };
         match self.locks_in_scan(lock) {
             true if lock.wait == LockWait::NoWait => Access::Tried(lock.mode()),

@@ -145,6 +145,7 @@ fn condition(names: &Names, table: &Table, trigger: &Trigger) -> Option<String> 
 
 fn action(names: &Names, trigger: &Trigger) -> String {
     let function = names.catalog.object(trigger.function).and_then(|it| names.name_of_routine(it));
+    let function = function.or(trigger.built_in_name().map(String::from));
     let arguments = Vec::from_iter(trigger.arguments.iter().map(|it| quote_literal(it)));
     format!("EXECUTE FUNCTION {}({})", function.unwrap_or_default(), arguments.join(", "))
 }

@@ -85,7 +85,7 @@ impl Storage {
         };
         let strategy = match ty {
             Type::Numeric | Type::Inet | Type::Cidr => "m",
-            Type::Int2Vector | Type::OidVector => "p",
+            Type::Int2Vector | Type::OidVector | Type::TsQuery => "p",
             _ if ty.size() == -1 => "x",
             _ => "p",
         };

@@ -2,6 +2,7 @@
 
 mod limits;
 mod released;
+mod search;
 mod values;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../values/procedures.txt"),
     include_str!("../values/ranges.txt"),
     include_str!("../values/records.txt"),
+    include_str!("../values/search.txt"),
     include_str!("../values/tools.txt"),
 ];
 
@@ -78,7 +80,7 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "select to_number('1,234.5', 'FM9,999.9')",
         "select to_char(98765.5::real, '99999.99MI')",
         "select * from t, lateral (values (t.*)) v",
-        "select 10::regconfig",
+        "select 10::regdictionary",
         "select to_json(c) from (values (1)) v left join c on false",
         "alter table t add check (to_json(t) is not null)",
         "select (array[1])[1][1]",
@@ -92,8 +94,14 @@ fn statements_that_could_be_answered_wrongly_are_refused() {
         "set time zone 'UTC+0200'",
         "select timestamp '2024-07-01 12:00' at time zone '+0530'",
         "select timestamptz 'Mon Jul 01 2024 12:00:00 GMT+0200'",
-        "create extension pg_trgm; select similarity('a', 'b')",
-        "select 'a'::text % 'b'",
+        "create extension pg_trgm; select set_limit(0.5)",
+        "select to_tsvector('french', 'les chats')",
+        "set default_text_search_config = german",
+        "select ts_rewrite('a', 'a', 'b')",
+        "create text search configuration c (copy = simple)",
+        "create extension pgcrypto; select gen_salt('md5')",
+        "create extension pgcrypto; select crypt('word', 'ab')",
+        "create extension pgcrypto; select pgp_sym_encrypt('a', 'b')",
         "select pg_export_snapshot()",
         "select ctid from t",
         "select * from postgres.user.t",
@@ -131,8 +139,8 @@ fn a_verbose_plan_names_the_columns_that_a_scan_reads() {
 #[test]
 fn the_user_learns_that_an_index_has_no_entries() {
     let mut session = node(&Arc::default());
-    run(&mut session, "create table t (a int[], r int4range, n int)");
-    for key in ["gin (a)", "gist (r)", "brin (n)"] {
+    run(&mut session, "create table t (r int4range, n int)");
+    for key in ["gist (r)", "brin (n)"] {
         let answer = run(&mut session, &format!("create index on t using {key}"));
         assert_eq!(answer, "NOTICE:  00000\nCREATE INDEX", "{key}");
     }
@@ -202,7 +210,7 @@ fn missing_features_and_large_statements_are_refused() {
         let deepest = "(repeat('[', 1000) || repeat(']', 1000))::json";
         for (text, code) in [
             ("select (1, 2) = any(array[1])".into(), "0A000"),
-            ("create table t (a tsvector)".into(), "0A000"),
+            ("create table t (a money)".into(), "0A000"),
             (format!("select {}1", "(".repeat(2000)), "54001"),
             (format!("select 1{}", " + 1".repeat(2000)), "54001"),
             (format!("select json_build_array({deepest})"), "54001"),

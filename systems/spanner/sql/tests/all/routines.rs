@@ -71,7 +71,7 @@ fn missing_features_are_refused() {
         "set local plpgsql.extra_errors = 'all'; do $$ begin end $$",
         "do $$ begin commit; end $$",
         "do $$ declare a int[]; begin a[0] := 1; end $$",
-        "do $$ begin perform 1::regconfig; exception when others then null; end $$",
+        "do $$ begin perform 1::regdictionary; exception when others then null; end $$",
         "do $$ begin perform from pg_cursors; end $$",
         "create function g() returns trigger language plpgsql as
             $$ begin perform array_lower(tg_argv, 1); return new; end $$;

@@ -5,7 +5,7 @@ use crate::network::Inet;
 use crate::zoned_time::ZonedTime;
 use crate::{
     Columns, Environment, Error, Interval, Numeric, Result, Type, TypeOid, Value, bits, error,
-    range,
+    range, search,
 };
 
 /// The binary format of a `jsonb` or a `jsonpath` is this byte and then the text.
@@ -59,6 +59,8 @@ impl Type {
             Type::Float8 => f64::from_bits(int(rest, 8)? as u64).into(),
             Type::Numeric => read_numeric(rest)?.into(),
             Type::Bit | Type::Varbit => return bits::parse_binary(bytes),
+            Type::TsVector => return search::vector::parse_binary(bytes),
+            Type::TsQuery => return search::query::parse_binary(bytes),
             Type::Bytea => return Ok(Value::Bytes(bytes.into())),
             Type::Uuid => Value::Bytes(rest.split_off(..16).ok_or_else(invalid)?.into()),
             Type::Date => match int(rest, 4)? as i32 {
@@ -198,6 +200,7 @@ impl Type {
             }
             Type::Bit | Type::Varbit => bits::write_binary(value.text(), out),
             Type::Jsonpath => out.extend([JSONB_VERSION].iter().chain(value.bytes())),
+            Type::TsVector => search::vector::write_binary(value, out),
             Type::Enum(_) => self.write_text(value, environment, out),
             _ => out.extend_from_slice(value.bytes()),
         }

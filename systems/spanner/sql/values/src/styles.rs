@@ -1,13 +1,15 @@
-//! The settings that change the text format of values.
+//! The settings that change the results of functions: the text formats, and those of text search.
 
 use std::ops::RangeInclusive;
 
-use crate::{Result, error, fail};
+use crate::search::SearchSettings;
+use crate::{Result, error};
 
 /// PostgreSQL's bounds of `extra_float_digits`.
 const EXTRA_FLOAT_DIGITS: RangeInclusive<i8> = -15..=3;
 
-/// The values of `DateStyle`, `IntervalStyle`, `bytea_output` and `extra_float_digits`.
+/// The values of `DateStyle`, `IntervalStyle`, `bytea_output` and `extra_float_digits`, and the
+/// settings of text search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Styles {
@@ -21,6 +23,7 @@ pub struct Styles {
     pub escapes_bytes: bool,
     /// If positive, a float has the shortest exact form. Otherwise it is rounded.
     pub extra_float_digits: i8,
+    pub(crate) search: SearchSettings,
 }
 
 /// The first part of `DateStyle`.
@@ -94,12 +97,13 @@ impl Default for Styles {
             interval: IntervalStyle::Postgres,
             escapes_bytes: false,
             extra_float_digits: 1,
+            search: SearchSettings::default(),
         }
     }
 }
 
 impl Styles {
-    /// Changes one of the four settings, as SET does.
+    /// Changes one of the settings, as SET does.
     pub fn set(&mut self, name: &str, value: &str) -> Result<()> {
         let invalid =
             || error!(INVALID_PARAMETER, "invalid value for parameter \"{name}\": \"{value}\"");
@@ -115,12 +119,12 @@ impl Styles {
                 }
                 _ => return Err(invalid()),
             },
-            _ => fail!(UNDEFINED_OBJECT, "unrecognized configuration parameter \"{name}\""),
+            other => self.search.set(other, value)?,
         }
         Ok(())
     }
 
-    /// Returns one of the four settings, as SHOW does.
+    /// Returns one of the settings, as SHOW does.
     pub fn show(&self, name: &str) -> Option<String> {
         Some(match name.to_ascii_lowercase().as_str() {
             "datestyle" => {
@@ -129,7 +133,7 @@ impl Styles {
             "intervalstyle" => name_of(INTERVAL_STYLES, self.interval)?.into(),
             "bytea_output" => name_of(BYTEA_OUTPUTS, self.escapes_bytes)?.into(),
             "extra_float_digits" => self.extra_float_digits.to_string(),
-            _ => return None,
+            other => self.search.show(other)?,
         })
     }
 

@@ -7,6 +7,7 @@ use crate::hex::{hex, parse_hex};
 use crate::json::raw::Raw;
 use crate::json_path::JsonPath;
 use crate::network::{Inet, format_macaddr, parse_macaddr};
+use crate::search::{self, Configuration};
 use crate::zoned_time::ZonedTime;
 use crate::{
     Environment, Error, Interval, Jsonb, Numeric, Result, Type, Value, bits, error, range, styled,
@@ -54,6 +55,9 @@ impl Type {
             }
             Type::TimeTz => time_input::parse_zoned_time(text, environment)?.into(),
             Type::Interval => Interval::parse_in(text, environment.styles.interval)?.into(),
+            Type::Regconfig => (Configuration::parse(text)? as i64).into(),
+            Type::TsVector => search::input::vector(text)?.into_value()?,
+            Type::TsQuery => search::query::value_of(search::input::query(None, text)?)?,
             _ if self.is_oid_alias() => self.parse_name(text, environment)?.into(),
             Type::Int2Vector | Type::OidVector => {
                 let parse = |word| self.element().unwrap_or(self).parse(word, environment);
@@ -115,6 +119,9 @@ impl Type {
             }
             (Value::Int(0), Type::Regoper | Type::Regoperator) => "0".into(),
             (Value::Int(0), _) if self.is_oid_alias() => "-".into(),
+            (Value::Int(oid), Type::Regconfig) => {
+                Configuration::with_oid(*oid).map_or(oid.to_string(), |it| it.name().into())
+            }
             (Value::Int(oid), _) if self.is_oid_alias() && environment.names.has_names_of(self) => {
                 environment.names.name(self, *oid as u32).unwrap_or_else(|| oid.to_string())
             }
@@ -165,6 +172,8 @@ impl Type {
             }
             Type::Inet | Type::Cidr => Inet::of(value).output(self),
             Type::Macaddr => format_macaddr(bytes),
+            Type::TsVector => search::vector::output(value),
+            Type::TsQuery => search::query::output(value),
             Type::TimeTz => ZonedTime::of(value).to_string(),
             Type::Enum(oid)
                 if let Some(label) =

@@ -268,7 +268,9 @@ fn without_timing(constraint: &Constraint) -> &Constraint {
 
 pub(super) fn check_storable(ty: Type) -> Result<()> {
     let base = if let Type::Array(element) = ty { *element } else { ty };
-    if !base.is_ordered() || base.element().is_some() || base.is_oid() && base != Type::Oid {
+    // The OID of a configuration never changes.
+    let is_name = base.is_oid_alias() && base != Type::Regconfig;
+    if !base.is_ordered() || base.element().is_some() || is_name {
         return Err(Error::unsupported(format!("a column of the type {ty}")));
     }
     Ok(())

@@ -1,16 +1,18 @@
 //! Adds indexes, and fills them.
 
 use spanner_syntax::ast::{self, Alteration, Definition, Name, ObjectKind};
-use spanner_values::{Collation, Error, Expr, Result, Type, Volatility, fail};
+use spanner_values::{Collation, Error, Expr, Result, TermClass, Type, Volatility, fail};
 
 use super::decoded;
 use super::inheritance::index_in;
-use super::methods::{check_class, find_class, find_method, set_parameters};
+use super::methods::{BTREE_GIN, check_class, find_class, find_method, set_parameters};
 use crate::activity::Progress;
 use crate::bind::without_collate;
-use crate::catalog::{Index, Key, Method, Relation, Table, Timing, index_prefix};
+use crate::catalog::{
+    Class, Index, Key, Method, Object, Relation, TRIGRAMS, Table, Timing, index_prefix,
+};
 use crate::database::BuildPhase;
-use crate::logical::Typed;
+use crate::logical::{IndexRule, Typed};
 use crate::run::{Context, TablePages, index_bytes};
 use crate::store::{Budget, Entry};
 
@@ -40,6 +42,40 @@ impl Purpose {
 }
 
 impl Context {
+    /// Drops the indexes that need the operator classes of an extension, or fails if there is one.
+    pub(super) async fn drop_indexes_of(
+        &mut self,
+        extension: &Object,
+        cascades: bool,
+    ) -> Result<()> {
+        let names = self.namespace();
+        // A database that is being dropped has lost its tables already.
+        if extension.class() != Class::Extension(names.scope.database) {
+            return Ok(());
+        }
+        let class = match extension.name.as_str() {
+            TRIGRAMS => TermClass::Trigrams,
+            BTREE_GIN => TermClass::Whole,
+            _ => return Ok(()),
+        };
+        for table in
+            names.tables().filter(|it| it.indexes.iter().any(|it| !it.method.has_entries()))
+        {
+            for (index, rule) in table.indexes.iter().zip(self.bind(|it| it.rules(table))?.indexes)
+            {
+                let mut keys = rule.types.iter().enumerate();
+                if index.inherited_from.is_none()
+                    && keys.any(|(place, ty)| index.term_class(place, *ty) == Some(class))
+                {
+                    let subject = format!("extension {}", extension.name);
+                    self.cascade(cascades, &subject, format!("index {}", index.name))?;
+                    self.drop_index(table.oid, index, cascades).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if a definition with CONCURRENTLY concerns an index of a partitioned table.
     pub(super) fn check_concurrent(&self, definition: &Definition) -> Result<()> {
         let name = match definition {
@@ -75,18 +111,24 @@ impl Context {
         }
         if is_optional && new.name.is_none() {
             let wanted = self.bind_index(&table, new)?;
-            let unnamed =
-                |it: &Index| Index { oid: 0, name: String::new(), number: 0, ..it.clone() };
+            let unnamed = |it: &Index| Index {
+                oid: 0,
+                name: String::new(),
+                number: 0,
+                is_inverted: false,
+                ..it.clone()
+            };
             if let Some(equal) = table.indexes.iter().find(|it| unnamed(it) == unnamed(&wanted)) {
                 return self.is_free(schema, &equal.name, true).map(drop);
             }
         }
         self.exclude_table_locks(table.oid, true).await?;
         self.add_index(table.oid, new, Purpose::Plain, is_only).await?;
-        let method = find_method(new.method.as_deref())?;
-        if !method.has_entries() {
-            let name = method.name();
-            let message = format!("a {name} index has no entries here, so queries scan the table");
+        let table = self.table(table.oid)?;
+        let index = table.indexes.last().expect("It is the newest.");
+        if !index.method.has_entries() && !index.is_inverted {
+            let name = index.method.name();
+            let message = format!("this {name} index has no entries, so queries scan the table");
             self.inform(message);
         }
         Ok(())
@@ -101,6 +143,8 @@ impl Context {
     ) -> Result<()> {
         let table = self.table(oid)?;
         let mut index = self.bind_index(&table, new)?;
+        // While a node runs release 4, the index is what that would have made.
+        index.is_inverted = index.is_inverted && self.transaction.has_release_5().await?;
         index.name = match &new.name {
             Some(name) => name.clone(),
             None => self.index_name(&table, &index, purpose)?,
@@ -278,6 +322,7 @@ impl Context {
             rule.keys.iter().chain(&rule.predicate).try_for_each(check_immutable)?;
             for (place, ty) in rule.types.iter().enumerate() {
                 check_class(
+                    &self.namespace(),
                     index.method,
                     *ty,
                     index.classes.get(place).and_then(Option::as_deref),
@@ -300,7 +345,8 @@ impl Context {
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
             let class = class.map(|it| find_class(&self.namespace(), it)).transpose()?;
-            index.classes.push(check_class(method, ty, class)?);
+            index.classes.push(check_class(&self.namespace(), method, ty, class)?);
+            index.is_inverted |= index.term_class(place, ty).is_some();
             let stored = match expr {
                 Expr::Column(column) => Key::Column(column),
                 _ => Key::Expression(self.deparse(table, &expr)?),
@@ -337,7 +383,7 @@ impl Context {
         let rules = self.rules(&table)?;
         let index = &rules.indexes[position];
         let prefix = index_prefix(oid, index.number);
-        if !index.has_entries {
+        if !index.is_usable() {
             self.transaction.buffer.clear(&prefix);
             return Ok(());
         }
@@ -352,10 +398,11 @@ impl Context {
         {
             return Ok(());
         }
+        let staged = may_stage.then_some(&rules.indexes[position]);
         let mut rest = TablePages::new(oid);
         let mut memory = self.transaction.database.budget(usize::MAX);
         let (mut rows, is_whole) =
-            self.first_rows((&mut rest, &mut memory), may_stage, progress).await?;
+            self.first_rows((&mut rest, &mut memory), staged, progress).await?;
         progress.begin_phase(if is_whole { BuildPhase::Loading } else { BuildPhase::Scanning });
         if may_stage && !is_whole {
             return Box::pin(self.stage_index((&rules, position), (rows, rest), progress)).await;
@@ -367,7 +414,13 @@ impl Context {
         loop {
             progress.advance(rows.len());
             for (key, value) in rows {
-                self.index_row(&rules, position, key, &decoded(&table, &value)?).await?;
+                let row = decoded(&table, &value)?;
+                for posting in self.postings(&rules, &rules.indexes[position], &key, &row)? {
+                    self.transaction.buffer.write(posting, Some(key.clone()), false)?;
+                    self.relieve_buffer().await?;
+                    self.tick(1).await?;
+                }
+                self.index_row(&rules, position, key, &row).await?;
                 self.tick(1).await?;
             }
             let Some(page) = self.lock_page(&mut rest).await? else { return Ok(()) };
@@ -376,11 +429,11 @@ impl Context {
     }
 
     /// Locks and returns the first rows of a table, and whether those are all. It stops when they
-    /// fill half of the statement's memory, or when their entries should be staged.
+    /// fill half of the statement's memory, or when their entries in an index should be `staged`.
     async fn first_rows(
         &mut self,
         (pages, memory): (&mut TablePages, &mut Budget),
-        may_stage: bool,
+        staged: Option<&IndexRule>,
         progress: &mut Progress,
     ) -> Result<(Vec<Entry>, bool)> {
         let most_held = self.transaction.database.limits.statement_bytes / 2;
@@ -389,10 +442,10 @@ impl Context {
         while let Some(page) = self.lock_page(pages).await? {
             let bytes = page.iter().map(|(key, row)| size_of::<Entry>() + key.len() + row.len());
             let is_full = memory.take(bytes.sum()).is_err() || memory.used > most_held;
-            written += index_bytes(&page);
+            written += staged.map_or(0, |index| index_bytes(index, &page));
             progress.advance(page.len());
             rows.extend(page);
-            if is_full || may_stage && written > self.most_buffered_bytes() {
+            if is_full || written > self.most_buffered_bytes() {
                 return Ok((rows, false));
             }
         }

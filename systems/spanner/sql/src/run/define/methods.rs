@@ -7,6 +7,9 @@ use spanner_values::{Error, Result, Type, fail, parse_bool};
 
 use crate::catalog::{Method, Namespace, TRIGRAM_CLASSES, TRIGRAMS, is_trigram_class};
 
+/// The extension that lets a `gin` index have keys of plain types.
+pub const BTREE_GIN: &str = "btree_gin";
+
 const TABLE_PARAMETERS: &str = "\
     autovacuum_analyze_scale_factor autovacuum_analyze_threshold autovacuum_enabled \
     autovacuum_freeze_max_age autovacuum_freeze_min_age autovacuum_freeze_table_age \
@@ -44,8 +47,17 @@ pub fn find_class<'a>(names: &Namespace, written: &'a str) -> Result<&'a str> {
 }
 
 /// Checks the operator class of a key. Returns it, unless it is the default of its type.
-pub fn check_class(method: Method, ty: Type, class: Option<&str>) -> Result<Option<String>> {
-    let default = default_class(method, ty);
+pub fn check_class(
+    names: &Namespace,
+    method: Method,
+    ty: Type,
+    class: Option<&str>,
+) -> Result<Option<String>> {
+    let mut default = default_class(method, ty);
+    let is_scalar = !matches!(ty, Type::Range(_) | Type::TsQuery | Type::Citext);
+    if method == Method::Gin && is_scalar && names.extension(BTREE_GIN).is_some() {
+        default = default.or(default_class(Method::Btree, ty));
+    }
     let Some(class) = class else {
         if default.is_none() {
             fail!(
@@ -117,12 +129,15 @@ fn default_class(method: Method, ty: Type) -> Option<String> {
         Type::Array(_) => "array".into(),
         Type::Enum(_) => "enum".into(),
         Type::Range(_) if method == Method::Gist => return Some("range_ops".into()),
+        Type::TsVector | Type::TsQuery if method == Method::Gist => {
+            return Some(ty.name() + "_ops");
+        }
         Type::Varchar | Type::Unknown => "text".into(),
         Type::Cidr => "inet".into(),
         _ => ty.name(),
     };
     match (method, stem.as_str()) {
-        (Method::Btree | Method::Hash, _) | (Method::Gin, "array" | "jsonb") => {
+        (Method::Btree | Method::Hash, _) | (Method::Gin, "array" | "jsonb" | "tsvector") => {
             Some(format!("{stem}_ops"))
         }
         (Method::Gin | Method::Gist, _) | (Method::Brin, "array" | "bool" | "enum" | "jsonb") => {

@@ -8,8 +8,7 @@ use spanner_values::{Error, Result, code, fail};
 use super::composites::changes_attribute;
 use super::places::Place;
 use crate::catalog::{
-    CITEXT, Class, EXTENSIONS, Kind, Object, Properties, Relation, TRIGRAMS, TypeOid,
-    is_trigram_class, lease_key, privilege,
+    CITEXT, Class, EXTENSIONS, Kind, Object, Properties, Relation, TypeOid, lease_key, privilege,
 };
 use crate::run::{Context, SessionState};
 
@@ -106,29 +105,10 @@ impl Context {
                     let ty = Object { oid: spanner_values::Type::Citext.oid(), ..object.clone() };
                     self.drop_uses_of_type(&ty, cascades).await?;
                 }
-                Kind::Extension { .. } if object.name == TRIGRAMS => {
-                    self.drop_trigram_indexes(object, cascades).await?
-                }
-                Kind::Extension { .. } | Kind::FormerRole | Kind::Routine(_) => {}
+                Kind::Extension { .. } => self.drop_indexes_of(object, cascades).await?,
+                Kind::FormerRole | Kind::Routine(_) => {}
             }
             self.edit().remove(object.oid);
-        }
-        Ok(())
-    }
-
-    async fn drop_trigram_indexes(&mut self, extension: &Object, cascades: bool) -> Result<()> {
-        // A database that is being dropped has lost its tables already.
-        if extension.class() != Class::Extension(self.namespace().scope.database) {
-            return Ok(());
-        }
-        let names = self.namespace();
-        for table in names.tables() {
-            for index in table.indexes.iter().filter(|it| it.inherited_from.is_none()) {
-                if index.classes.iter().flatten().any(|it| is_trigram_class(it)) {
-                    self.cascade(cascades, "extension pg_trgm", format!("index {}", index.name))?;
-                    self.drop_index(table.oid, index, cascades).await?;
-                }
-            }
         }
         Ok(())
     }

@@ -218,7 +218,7 @@ impl Context {
         } else if columns.is_empty() {
             fail!(OBJECT_DEFINITION, "cannot use constant expression as partition key");
         }
-        check_class(Method::Btree, ty, None)?;
+        check_class(&self.namespace(), Method::Btree, ty, None)?;
         super::create::check_storable(ty)?;
         if strategy == Strategy::Hash && !has_partition_hash(ty) {
             return Err(Error::unsupported(format!("partitioning by the hash of the type {ty}")));

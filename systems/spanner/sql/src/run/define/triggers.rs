@@ -169,6 +169,31 @@ impl SessionState {
         Ok(())
     }
 
+    /// Returns the OID of a new trigger's function.
+    fn trigger_function(&self, new: &NewTrigger) -> Result<u32> {
+        let names = self.namespace();
+        let built_in = Trigger::BUILT_IN.iter().find(|it| it.1 == new.function.name);
+        let signature = Signature { name: new.function.clone(), parameters: Some(Vec::new()) };
+        let function = match names.find_routine(&signature, "function") {
+            Err(_)
+                if let Some((oid, _)) = built_in
+                    && new.is_before
+                    && new.is_for_rows =>
+            {
+                return Ok(*oid);
+            }
+            Err(_) if is_in_postgres(&new.function.name) => {
+                return Err(Error::unsupported("this trigger with a built-in function"));
+            }
+            found => found?,
+        };
+        names.check_object(function, privilege::EXECUTE)?;
+        if function.routine().is_none_or(|it| it.result != TRIGGER_TYPE) {
+            fail!(OBJECT_DEFINITION, "function {} must return type trigger", function.name);
+        }
+        Ok(function.oid)
+    }
+
     fn create_trigger(&mut self, new: &NewTrigger) -> Result<()> {
         let names = self.namespace();
         let table = names.find_table(&new.table)?.clone();
@@ -189,17 +214,7 @@ impl SessionState {
             check_condition(new, &table, &expr)?;
             condition = Some(self.deparse_over(&condition_columns(&table), &expr)?);
         }
-        let signature = Signature { name: new.function.clone(), parameters: Some(Vec::new()) };
-        let function = match names.find_routine(&signature, "function") {
-            Err(_) if is_in_postgres(&new.function.name) => {
-                return Err(Error::unsupported("a built-in function as a trigger"));
-            }
-            found => found?,
-        };
-        names.check_object(function, privilege::EXECUTE)?;
-        if function.routine().is_none_or(|it| it.result != TRIGGER_TYPE) {
-            fail!(OBJECT_DEFINITION, "function {} must return type trigger", function.name);
-        }
+        let function = self.trigger_function(new)?;
         let old = table.triggers.iter().find(|it| it.name == new.name);
         if old.is_some_and(|it| !new.replaces || it.timing.is_some() || it.inherited_from.is_some())
         {
@@ -208,7 +223,7 @@ impl SessionState {
         let trigger = Trigger {
             oid: old.map_or_else(|| self.new_oid(), |it| it.oid),
             name: new.name.clone(),
-            function: function.oid,
+            function,
             arguments: new.arguments.clone(),
             is_before: new.is_before,
             is_for_rows: new.is_for_rows,

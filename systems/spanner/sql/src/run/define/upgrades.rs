@@ -73,9 +73,13 @@ impl SessionState {
         Ok(())
     }
 
-    /// Fails if a table has got the collation of a language, and a node lacks those.
+    /// Fails if a definition has got the collation of a language or a type of text search, and a
+    /// node lacks those.
     pub(super) async fn check_new_collations(&self) -> Result<()> {
         let base = self.transaction.committed_catalog();
+        if !needs_release_5(base) && needs_release_5(&self.catalog()) {
+            self.transaction.require_release_5("text search").await?;
+        }
         let is_new = |relation: &Relation| {
             let Relation::Table(table) = relation else { return false };
             !base.table(table.oid).is_ok_and(|old| Arc::ptr_eq(old, table))
@@ -94,6 +98,11 @@ impl SessionState {
             self.notify("WARNING", code::WARNING, message.into());
         }
     }
+}
+
+fn needs_release_5(catalog: &Catalog) -> bool {
+    catalog.relations.values().any(Relation::needs_release_5)
+        || catalog.objects.values().any(|it| it.needs_release_5())
 }
 
 fn has_ascii_collation(catalog: &Catalog) -> bool {

@@ -28,6 +28,7 @@ mod queries;
 mod sql_body;
 mod steps;
 mod triggers;
+mod vector_trigger;
 
 use spanner_values::{Report, Result, error};
 

@@ -165,11 +165,13 @@ impl Context {
             }
             let old = old.map(|it| it.1.clone());
             let firing = Firing { old, new, ..Firing::new(table, trigger, event.operation) };
-            new = if self.applies(&firing, event).await? {
+            new = if !self.applies(&firing, event).await? {
+                firing.new
+            } else if trigger.built_in_name().is_some() {
+                Some(self.fill_vector(firing, event)?)
+            } else {
                 let Some(returned) = self.fire(&firing, &[]).await? else { return Ok(None) };
                 firing.new.and(Some(returned))
-            } else {
-                firing.new
             };
         }
         if let (true, Some((key, row))) = (has_routines, old) {

@@ -6,7 +6,7 @@ use md5::{Digest as _, Md5};
 use sha1::Sha1;
 use sha2::{Digest as _, Sha224, Sha256, Sha384, Sha512};
 
-use super::Registry;
+use super::{Body, Registry};
 use crate::{Error, Result, Value, fail};
 
 /// The starts of the names of the other hashes that PostgreSQL takes from OpenSSL.
@@ -27,6 +27,9 @@ pub(super) fn add(all: &mut Registry) {
     all.add("hmac", "text text text: bytea, bytea bytea text: bytea", |a, _| {
         Ok(Hash::find(a[2].text())?.authenticate(a[0].bytes(), a[1].bytes()).into())
     });
+    all.define("crypt", "text text: text immutable", Body::Session);
+    all.define("gen_salt", "text: text volatile, text int4: text volatile", Body::Session);
+    all.define("gen_random_bytes", "int4: bytea volatile", Body::Session);
     all.add("uuid_generate_v3", "uuid text: uuid", |a, _| name_based_uuid(a, "md5", 3));
     all.add("uuid_generate_v5", "uuid text: uuid", |a, _| name_based_uuid(a, "sha1", 5));
     all.add("uuid_nil", ": uuid", |_, _| Ok(vec![0u8; 16].into()));

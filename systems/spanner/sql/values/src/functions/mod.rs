@@ -24,6 +24,7 @@ mod patterns;
 mod periods;
 mod polymorphic;
 mod ranges;
+mod search;
 mod session;
 mod strings;
 mod time_templates;
@@ -137,6 +138,7 @@ const PARTS: &[fn(&mut Registry)] = &[
     periods::add,
     polymorphic::add,
     ranges::add,
+    search::add,
     session::add,
     strings::add,
     time_templates::add,

@@ -85,6 +85,10 @@ pub enum Type {
     Citext,
     /// The result of `pg_current_xact_id`. Its value is an integer, so it is below 2^63.
     Xid8,
+    /// The lexemes of a document, for text search.
+    TsVector,
+    /// A condition on those.
+    TsQuery,
 }
 
 /// A group of types that convert to each other.
@@ -152,6 +156,8 @@ static TYPES: &[Entry] = &[
     (Type::Range(&Type::Int8), "int8range", "int8range", 3926, 0, -1, 'R'),
     (Type::Citext, "citext", "citext", 13_900, 13_901, -1, 'S'),
     (Type::Xid8, "xid8", "xid8", 5069, 271, 8, 'U'),
+    (Type::TsVector, "tsvector", "tsvector", 3614, 3643, -1, 'U'),
+    (Type::TsQuery, "tsquery", "tsquery", 3615, 3645, -1, 'U'),
 ];
 
 /// The OID of PostgreSQL's `anyenum`.

@@ -1,0 +1,130 @@
+//! Writes the entries of inverted indexes.
+//!
+//! A row has an entry for each term of each key. The entry's key is the index's prefix, the place
+//! of the key in a byte, the term, and the row's key without its prefix. Its value is the row's
+//! key. So two rows never share an entry, and their writers do not conflict.
+
+use bytes::Bytes;
+use spanner_keys::Lock;
+use spanner_values::{Result, Value};
+
+use super::rows::{Pass, pure};
+use super::{Context, RowChange, SessionState};
+use crate::INDEX_PREFIX_BYTES;
+use crate::catalog::index_prefix;
+use crate::logical::{IndexRule, Rules};
+use crate::store::Mode;
+
+/// A version of a row with its key, if there is one.
+type Version<'a> = Option<(&'a Bytes, &'a [Value])>;
+
+/// Returns the start of the keys of a term.
+pub(super) fn term_prefix(table: u32, index: &IndexRule, place: usize, term: &[u8]) -> Vec<u8> {
+    let mut key = index_prefix(table, index.number);
+    key.push(place as u8);
+    key.extend_from_slice(term);
+    key
+}
+
+impl SessionState {
+    /// Returns the keys of a row's entries in their order, or none if the index is not inverted.
+    pub(super) fn postings(
+        &self,
+        rules: &Rules,
+        index: &IndexRule,
+        row_key: &[u8],
+        row: &[Value],
+    ) -> Result<Vec<Bytes>> {
+        let mut keys = Vec::new();
+        if !index.is_inverted()
+            || !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true)
+        {
+            return Ok(keys);
+        }
+        for (place, value) in pure(&index.keys, row, &self.environment)?.iter().enumerate() {
+            for term in index.classes[place].map(|it| it.terms(value)).unwrap_or_default() {
+                let mut key = term_prefix(rules.table.oid, index, place, &term);
+                key.extend_from_slice(&row_key[INDEX_PREFIX_BYTES..]);
+                keys.push(key.into());
+            }
+        }
+        Ok(keys)
+    }
+
+    /// Returns the keys that one version of a row has in an index, and another lacks.
+    fn own_postings(
+        &self,
+        rules: &Rules,
+        index: &IndexRule,
+        (key, row): (&Bytes, &[Value]),
+        other: Version,
+    ) -> Result<Vec<Bytes>> {
+        let Some((_, other)) = other.filter(|(other_key, _)| *other_key == key) else {
+            return self.postings(rules, index, key, row);
+        };
+        let mut read = index.keys.iter().chain(&index.predicate).flat_map(|it| it.columns());
+        if read.all(|column| row[column].is_identical(&other[column])) {
+            return Ok(Vec::new());
+        }
+        let shared = self.postings(rules, index, key, other)?;
+        let mut own = self.postings(rules, index, key, row)?;
+        own.retain(|it| shared.binary_search(it).is_err());
+        Ok(own)
+    }
+}
+
+impl Context {
+    /// Applies changes to the inverted indexes of their table, given the key of each new row.
+    ///
+    /// A row can have thousands of entries, so they are written page by page. All removals come
+    /// first, since a row may take the key that another gives up.
+    pub(super) async fn apply_postings(
+        &mut self,
+        rules: &Rules,
+        (changes, new_keys): (&[RowChange], Vec<&Bytes>),
+        pass: Pass,
+        may_defer: bool,
+    ) -> Result<()> {
+        let mut writes = Vec::new();
+        for part in [Pass::Removals, Pass::Additions] {
+            if pass != part && pass != Pass::Both {
+                continue;
+            }
+            let mut new_keys = new_keys.iter().copied();
+            for RowChange { old, new } in changes {
+                let old: Version = old.as_ref().map(|(key, row)| (key, &row[..]));
+                let new: Version = new.as_ref().and_then(|row| Some((new_keys.next()?, &row[..])));
+                let (own, other) = if part == Pass::Removals { (old, new) } else { (new, old) };
+                let Some(own) = own else { continue };
+                let value = (part == Pass::Additions).then(|| own.0.clone());
+                for index in rules.indexes.iter().filter(|it| it.is_inverted()) {
+                    let keys = self.own_postings(rules, index, own, other)?;
+                    writes.extend(keys.into_iter().map(|key| (key, value.clone())));
+                }
+                if writes.len() >= self.transaction.page_rows() {
+                    self.write_postings(std::mem::take(&mut writes), may_defer).await?;
+                }
+                self.tick(1).await?;
+            }
+        }
+        self.write_postings(writes, may_defer).await
+    }
+
+    async fn write_postings(
+        &mut self,
+        writes: Vec<(Bytes, Option<Bytes>)>,
+        may_defer: bool,
+    ) -> Result<()> {
+        if self.transaction.mode != Mode::Locking && !may_defer {
+            // It waits in the statement, as for the entries of other indexes.
+            let keys = Vec::from_iter(writes.iter().map(|(key, _)| key.clone()));
+            self.transaction.get_all(&keys, Lock::Exclusive).await?;
+        }
+        for (key, value) in writes {
+            self.transaction.buffer.write(key, value, false)?;
+            self.relieve_buffer().await?;
+            self.tick(1).await?;
+        }
+        Ok(())
+    }
+}
