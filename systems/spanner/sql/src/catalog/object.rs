@@ -23,7 +23,7 @@ pub const WRITE_ALL_DATA: u32 = 6182;
 pub const READ_ALL_STATS: u32 = 3375;
 pub const SIGNAL_BACKEND: u32 = 4200;
 
-/// The extension of trigrams. Spanner has only its operator classes, whose indexes have no entries.
+/// The extension of trigrams.
 pub const TRIGRAMS: &str = "pg_trgm";
 
 /// Its operator classes, with their access methods.
@@ -31,7 +31,8 @@ pub const TRIGRAM_CLASSES: [(Method, &str); 2] =
     [(Method::Gin, "gin_trgm_ops"), (Method::Gist, "gist_trgm_ops")];
 
 /// Each extension with its version and its description.
-pub const EXTENSIONS: [(&str, &str, &str); 4] = [
+pub const EXTENSIONS: [(&str, &str, &str); 5] = [
+    ("btree_gin", "1.3", "support for indexing common datatypes in GIN"),
     (CITEXT, "1.6", "data type for case-insensitive character strings"),
     (TRIGRAMS, "1.6", "text similarity measurement and index searching based on trigrams"),
     ("pgcrypto", "1.3", "cryptographic functions"),

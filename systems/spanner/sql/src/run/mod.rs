@@ -30,6 +30,7 @@ mod group_overflow;
 mod groups;
 mod hash_table;
 mod index_build;
+mod inverted_scan;
 mod join;
 mod kept;
 mod large_change;
@@ -41,6 +42,8 @@ mod merge_join;
 mod names;
 mod operator;
 mod partitions;
+mod passwords;
+mod postings;
 mod presorted;
 mod queue;
 mod record_keys;
@@ -345,6 +348,9 @@ impl Context {
                 let mut bytes = [map.random().to_be_bytes(), map.random().to_be_bytes()].concat();
                 (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
                 bytes.into()
+            }
+            ("crypt" | "gen_salt" | "gen_random_bytes", _) => {
+                Box::pin(self.password_call(function.name, arguments)).await?
             }
             ("pg_trigger_depth", _) => self.routines.trigger_depth.into(),
             ("txid_current" | "pg_current_xact_id", _) => {

@@ -131,6 +131,10 @@ impl Context {
             }
             self.tick(1).await?;
         }
+        if rules.indexes.iter().any(IndexRule::is_inverted) {
+            let keys = additions.iter().map(|it| &it.0).filter(|key| is_row_key(key)).collect();
+            Box::pin(self.apply_postings(rules, (changes, keys), pass, may_defer)).await?;
+        }
         if pass == Pass::Additions {
             return self.add_keys(rules, &additions, may_defer).await;
         } else if self.transaction.mode != Mode::Locking && !may_defer {
