@@ -1,6 +1,5 @@
 //! The ranges of a running node, as the map that SQL calls.
 
-use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use model::{Moment, NodeId};
@@ -104,8 +103,8 @@ impl Map for Ranges {
     }
 
     fn random(&self) -> u64 {
-        // Each new state has another key, and the first one of a thread is random.
-        RandomState::new().hash_one(0)
+        // Salts and tokens are made of these bits.
+        u64::from_ne_bytes(crate::scram::random())
     }
 
     fn sleep(&self, time: Duration) -> Task<'_, ()> {
