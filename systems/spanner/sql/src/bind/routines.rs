@@ -336,6 +336,7 @@ impl Binder<'_> {
             declared_element,
             columns: None,
             collation,
+            inlined: Default::default(),
         };
         if self.literals.is_some() {
             // A view depends on the relations whose rows its functions return.

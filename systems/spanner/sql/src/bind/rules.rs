@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use spanner_values::{Comparison, Error, Expr, Result, Type, Value, error};
 
-use super::Binder;
+use super::{Binder, inline_routines};
 use crate::catalog::{FIRST_OID, Key, Object, Partition, PartitionBound, Relation, Table};
 use crate::logical::{BoundRule, IndexRule, Rules};
 
@@ -24,8 +24,9 @@ impl Binder<'_> {
         let mut domain_checks = Vec::new();
         let mut element_checks = Vec::new();
         for (position, column) in table.columns.iter().enumerate() {
-            let default = self.default(table, position)?;
+            let mut default = self.default(table, position)?;
             if column.is_generated {
+                inline_routines(&self.names, &mut default);
                 generated.push((position, default));
                 defaults.push(Expr::Constant(Value::Null, column.ty()));
             } else {
@@ -59,6 +60,8 @@ impl Binder<'_> {
 
     pub(super) fn index_rules(&mut self, table: &Table) -> Result<Vec<IndexRule>> {
         let mut rules = Vec::new();
+        // No session runs the functions of an index, and they cannot change.
+        let calls_routines = self.footprint.calls_routines;
         for index in &table.indexes {
             let keys = index.keys.iter().map(|(key, _)| self.key(table, key));
             let (mut keys, types): (Vec<_>, Vec<_>) = keys.collect::<Result<_>>()?;
@@ -68,7 +71,10 @@ impl Binder<'_> {
                 .map(|it| self.stored(table, it))
                 .transpose()?
                 .map(|it| it.expr);
-            keys.iter_mut().chain(&mut predicate).for_each(without_user_types);
+            for expr in keys.iter_mut().chain(&mut predicate) {
+                without_user_types(expr);
+                inline_routines(&self.names, expr);
+            }
             let classes = types.iter().enumerate().map(|(place, ty)| index.term_class(place, *ty));
             rules.push(IndexRule {
                 name: index.name.clone(),
@@ -83,6 +89,7 @@ impl Binder<'_> {
                 predicate,
             });
         }
+        self.footprint.calls_routines = calls_routines;
         Ok(rules)
     }
 

@@ -142,7 +142,7 @@ pub struct Index {
     /// The index of the partitioned table of which it is a part.
     #[serde(skip_serializing_if = "is_default")]
     pub inherited_from: Option<u32>,
-    /// Whether it has an entry for each term of a row. A `gin` or `gist` index of release 4 has none.
+    /// Whether it has an entry for each term of a row. No index of release 4 is inverted.
     #[serde(skip_serializing_if = "is_default")]
     pub is_inverted: bool,
 }

@@ -254,7 +254,7 @@ impl StoredTable {
                 }
             }
         }
-        best.or_search(conditions)
+        best.or_search(conditions, self.trusted_rows())
     }
 
     /// Chooses a path for each member by the predicates, and by the values that the root seeks.
@@ -385,7 +385,7 @@ impl Path {
 
     /// Returns a search with some conditions if that seems cheaper, or else itself. A search takes
     /// calls of its own for each row of a join, so it never replaces a lookup.
-    fn or_search(self, conditions: Vec<TermCondition>) -> Path {
+    fn or_search(self, conditions: Vec<TermCondition>, rows: Option<f64>) -> Path {
         let Some(first) = conditions.first() else { return self };
         let has_terms = conditions.iter().any(|it| it.class != TermClass::Whole);
         let selectivity = if has_terms { SEARCH_SELECTIVITY } else { MAX_EQUAL_SELECTIVITY };
@@ -394,7 +394,11 @@ impl Path {
         if self.is_point() || self.seeks(varies) || self.rank() <= path.rank() {
             return self;
         }
-        Path { search: Some(InvertedScan { conditions, fallback: self }.into()), ..path }
+        let fallback_cost = rows.map(|rows| rows * self.work());
+        Path {
+            search: Some(InvertedScan { conditions, fallback: self, fallback_cost }.into()),
+            ..path
+        }
     }
 
     /// Returns whether other rows narrow it by anything but equalities with these values.

@@ -13,6 +13,8 @@ pub struct InvertedScan {
     pub conditions: Vec<TermCondition>,
     /// The read that replaces it if the operands turn out to be of no use, such as `LIKE '%'`.
     pub fallback: Path,
+    /// The cost of that in rows of a plain scan, if statistics tell it.
+    pub fallback_cost: Option<f64>,
 }
 
 /// A predicate that applies an operator to a key of an inverted index.

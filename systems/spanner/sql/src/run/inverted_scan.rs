@@ -23,6 +23,9 @@ const FIRST_ENTRIES: usize = 64;
 /// The cost of reading and testing a row, in entries.
 const ROW_COST: usize = 8;
 
+/// The cost of reading a row by its key, in rows of a plain scan.
+const LOOKUP_COST: usize = 2;
+
 /// A search takes at most a quarter of the statement's memory.
 const MEMORY_SHARE: usize = 4;
 
@@ -76,7 +79,7 @@ impl Terms {
 
 impl Context {
     /// Returns the reads of all rows of a table that may pass a search. It gives up if the operands
-    /// rule out no row, or if there are too many entries.
+    /// rule out no row, if its fallback is cheaper, or if there are too many entries.
     pub(super) async fn inverted_cursors(
         &mut self,
         scan: &Scan,
@@ -102,6 +105,10 @@ impl Context {
         let root = Node::AtLeast(parts.len(), parts);
         let limit = self.transaction.database.limits.statement_bytes / MEMORY_SHARE;
         let mut memory = self.transaction.database.budget(limit);
+        let most_rows = search
+            .fallback_cost
+            .map_or(usize::MAX, |it| it as usize / LOOKUP_COST)
+            .max(FIRST_ENTRIES);
         let mut quota = FIRST_ENTRIES;
         loop {
             let mut is_full = false;
@@ -113,13 +120,17 @@ impl Context {
                 is_full = memory.take(self.read_terms(scan, &mut terms, each).await?).is_err();
                 read += each;
             }
+            let is_last = is_full || quota / ROW_COST > most_rows;
             quota *= 2;
             let open = terms.cursors.iter().filter(|it| !it.is_done()).count();
             match terms.candidates(&root) {
-                Some(rows) if is_full || open == 0 || rows.len() * ROW_COST <= open * quota => {
-                    return Ok(Some(rows.into_iter().cloned().map(Cursor::Key).collect()));
+                Some(rows) if is_last || open == 0 || rows.len() * ROW_COST <= open * quota => {
+                    let is_cheaper = rows.len() <= most_rows;
+                    return Ok(
+                        is_cheaper.then(|| rows.into_iter().cloned().map(Cursor::Key).collect())
+                    );
                 }
-                None if is_full => return Ok(None),
+                None if is_last => return Ok(None),
                 _ => assert!(open > 0, "All terms together decide a condition."),
             }
         }

@@ -9,6 +9,7 @@ use spanner_keys::Lock;
 use spanner_values::{Result, Value};
 
 use super::rows::{Pass, pure};
+use super::scan::is_data_error;
 use super::{Context, RowChange, SessionState};
 use crate::INDEX_PREFIX_BYTES;
 use crate::catalog::index_prefix;
@@ -35,14 +36,20 @@ impl SessionState {
         row_key: &[u8],
         row: &[Value],
     ) -> Result<Vec<Bytes>> {
+        // Release 4 accepts a row for which such an expression fails. No search could return it.
+        let value_of = |expr| match pure(std::slice::from_ref(expr), row, &self.environment) {
+            Err(error) if is_data_error(&error) => Ok(Value::Null),
+            values => values.map(|mut it| it.remove(0)),
+        };
         let mut keys = Vec::new();
         if !index.is_inverted()
-            || !pure(index.predicate.as_slice(), row, &self.environment)?.iter().all(Value::is_true)
+            || !index.predicate.as_ref().map_or(Ok(true.into()), value_of)?.is_true()
         {
             return Ok(keys);
         }
-        for (place, value) in pure(&index.keys, row, &self.environment)?.iter().enumerate() {
-            for term in index.classes[place].map(|it| it.terms(value)).unwrap_or_default() {
+        for (place, (expr, class)) in index.keys.iter().zip(&index.classes).enumerate() {
+            let Some(class) = class else { continue };
+            for term in class.terms(&value_of(expr)?) {
                 let mut key = term_prefix(rules.table.oid, index, place, &term);
                 key.extend_from_slice(&row_key[INDEX_PREFIX_BYTES..]);
                 keys.push(key.into());

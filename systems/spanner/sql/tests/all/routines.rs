@@ -55,8 +55,14 @@ fn missing_features_are_refused() {
     );
     define(&mut session, "create view v as select f(1)");
     for text in [
-        "create index on t (f(a))",
-        "alter table t add b int generated always as (f(a)) stored",
+        "create index on t (f(a)); create or replace function f(numeric) returns int return 2",
+        "alter table t add b int generated always as (f(a)) stored; alter function f strict",
+        "create function g(int) returns int immutable return f($1); create index on t (g(a))",
+        "create function g(int) returns int immutable language plpgsql
+         as 'begin null; return 1; end';
+         alter table t add b int generated always as (g(a)) stored",
+        "create function g(int) returns date immutable return current_date;
+         create index on t (g(a))",
         "create function f(int) returns int language sql as 'select 2'",
         "create function g() returns int language c as 'library', 'g'",
         "create function g() returns refcursor language sql as 'select null'",

@@ -79,6 +79,19 @@ pub struct RoutineCall {
     pub columns: Option<Arc<Shape>>,
     /// The collation of its arguments, if that has only the letters of ASCII.
     pub collation: Option<&'static str>,
+    /// The routine's body, if the call runs without a session.
+    pub inlined: Inlined,
+}
+
+/// An expression without effects over a row of a call's arguments. It does not count when calls are
+/// compared, so that the call in a query finds the index that has it.
+#[derive(Clone, Debug, Default)]
+pub struct Inlined(pub Option<Expr>);
+
+impl PartialEq for Inlined {
+    fn eq(&self, _: &Inlined) -> bool {
+        true
+    }
 }
 
 /// An argument of a [`RoutineCall`].
@@ -289,8 +302,11 @@ impl<'a> Evaluator<'a> {
     }
 
     fn routine(&mut self, call: &Arc<RoutineCall>, arguments: &[Expr]) -> Result<Value, Stop> {
-        let effect = Effect::Routine(call.clone(), self.all(arguments)?);
-        self.replay(effect)
+        let arguments = self.all(arguments)?;
+        match &call.inlined.0 {
+            Some(body) => Evaluator::new(self.environment, &arguments).evaluate(body),
+            None => self.replay(Effect::Routine(call.clone(), arguments)),
+        }
     }
 
     fn connect(&mut self, terms: &[Expr], decisive: bool) -> Result<Value, Stop> {
@@ -431,6 +447,7 @@ impl Expr {
         let own = match self {
             Expr::Call(..) if self.is_plain_object() => Volatility::Immutable,
             Expr::Call(function, _) => function.volatility,
+            Expr::Routine(call, _) if call.inlined.0.is_some() => Volatility::Immutable,
             // Only a session can run it, so not even an immutable one is computed ahead.
             Expr::Routine(call, _) => call.volatility.max(Volatility::Stable),
             Expr::Parameter(_) | Expr::Outer(_) | Expr::Subquery(..) => Volatility::Stable,

@@ -57,7 +57,7 @@ pub use deparse::Deparser;
 pub use enumeration::{Enumeration, LabelPlace};
 pub use environment::{Environment, Names};
 pub use error::{Error, Report, Result, code};
-pub use expr::{Effect, Evaluator, Expr, RoutineArgument, RoutineCall, Stop};
+pub use expr::{Effect, Evaluator, Expr, Inlined, RoutineArgument, RoutineCall, Stop};
 pub use functions::{Body, Function, Series, Volatility, is_in_postgres, like_prefix, overloads};
 pub use interval::Interval;
 pub use interval_modifier::IntervalModifier;

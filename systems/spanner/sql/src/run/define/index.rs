@@ -7,7 +7,7 @@ use super::decoded;
 use super::inheritance::index_in;
 use super::methods::{BTREE_GIN, check_class, find_class, find_method, set_parameters};
 use crate::activity::Progress;
-use crate::bind::without_collate;
+use crate::bind::{inline_routines, without_collate};
 use crate::catalog::{
     Class, Index, Key, Method, Object, Relation, TRIGRAMS, Table, Timing, index_prefix,
 };
@@ -341,7 +341,8 @@ impl Context {
         for (place, key) in new.keys.iter().enumerate() {
             let (Typed { expr, ty, .. }, collation) =
                 self.bind(|it| it.collated_key(table, &key.expr))?;
-            let expr = without_collate(expr);
+            let mut expr = without_collate(expr);
+            inline_routines(&self.namespace(), &mut expr);
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
             let class = class.map(|it| find_class(&self.namespace(), it)).transpose()?;
@@ -367,10 +368,11 @@ impl Context {
         index.included = new.included.iter().map(|it| table.column(it)).collect::<Result<_>>()?;
         set_parameters(&mut index.options, Some(method), &new.parameters)?;
         if let Some(predicate) = &new.predicate {
-            let expr = self.bind(|binder| {
+            let mut expr = self.bind(|binder| {
                 let typed = binder.over_table(table, predicate)?;
                 binder.require(typed, Type::Bool, "WHERE")
             })?;
+            inline_routines(&self.namespace(), &mut expr);
             check_immutable(&expr)?;
             index.predicate = Some(self.deparse(table, &expr)?);
         }
@@ -455,6 +457,14 @@ impl Context {
 
 fn check_immutable(expr: &Expr) -> Result<()> {
     super::routine_uses::refuse_immutable_routine(expr, "an index")?;
+    // A declaration is not enough here: an entry is found again only if its key is the same.
+    let may_vary =
+        |body: &Expr| body.volatility() != Volatility::Immutable || body.has_styled_cast();
+    if expr.contains(
+        &mut |it| matches!(it, Expr::Routine(call, _) if call.inlined.0.iter().any(may_vary)),
+    ) {
+        return Err(Error::unsupported("an index on a function whose body is not immutable"));
+    }
     let mut expr = expr.clone();
     hide_format_type(&mut expr);
     if expr.volatility() != Volatility::Immutable {

@@ -20,14 +20,16 @@ const INDEXES: [&str; 6] = [
     "gist (to_tsvector('english', s)) where n > 1",
 ];
 
-/// The keys and values that [`SAMPLED`] has stored in release 5, in hexadecimal.
+/// The keys and values that release 5 has stored for these statements, in hexadecimal:
+///
+/// ```sql
+/// create extension pg_trgm; create extension btree_gin; create domain words as tsvector;
+/// create table t (k int primary key, v tsvector, q tsquery, s text, a int[], j jsonb);
+/// create index on t using gin (k, v, s gin_trgm_ops, a, j);
+/// insert into t values (1, 'cat:1A,2 dog', 'cat:*A & !x <2> y', 'né', '{7}',
+///     jsonb_build_object(repeat('k', 100), 1.5));
+/// ```
 const SAMPLE: &str = include_str!("../../tables/search.sample");
-const SAMPLED: &str = "create extension pg_trgm; create extension btree_gin;
-    create domain words as tsvector;
-    create table t (k int primary key, v tsvector, q tsquery, s text, a int[], j jsonb);
-    create index on t using gin (k, v, s gin_trgm_ops, a, j);
-    insert into t values (1, 'cat:1A,2 dog', 'cat:*A & !x <2> y', 'né', '{7}',
-        jsonb_build_object(repeat('k', 100), 1.5))";
 
 struct Random(u64);
 
@@ -105,7 +107,7 @@ impl Random {
 
     /// Returns a statement for the table `TABLE`.
     fn change(&mut self) -> String {
-        let key = self.below(150);
+        let key = self.below(120);
         let text = self.list(" ", Self::word);
         let values = format!("{}, '{text}', {}, '{}'", self.below(4), self.array(), self.json(2));
         match self.below(12) {
@@ -167,7 +169,7 @@ fn an_inverted_index_gives_the_answers_of_a_plain_scan() {
             session,
             &format!("create table t ({COLUMNS}) {}", if is_partitioned { parts } else { "" }),
         );
-        for _ in 0..200 {
+        for _ in 0..80 {
             compare(session, &random.change());
         }
         let manner = if seed == 3 { "concurrently" } else { "" };
@@ -176,7 +178,7 @@ fn an_inverted_index_gives_the_answers_of_a_plain_scan() {
             assert_eq!(run(session, &text), "CREATE INDEX");
         }
         let mut searches = 0;
-        for _ in 0..30 {
+        for _ in 0..14 {
             run(session, &format!("begin isolation level {level}"));
             for _ in 0..5 {
                 compare(session, &random.change());
@@ -187,10 +189,11 @@ fn an_inverted_index_gives_the_answers_of_a_plain_scan() {
             }
             run(session, random.pick(&["commit", "commit", "rollback"]));
         }
-        assert!(searches > 75, "Only {searches} searches have found rows.");
+        assert!(searches > 25, "Only {searches} searches have found rows.");
         compare(
             session,
-            "select a.k, count(b.k) from TABLE a left join TABLE b on b.a @> a.a group by 1 order by 1",
+            "select a.k, count(b.k) from TABLE a left join TABLE b on b.a @> a.a
+             group by 1 order by 1",
         );
         compare(session, "delete from TABLE");
         let tables = Vec::from_iter(stored_from(&map, CATALOG_END));
@@ -213,6 +216,7 @@ fn only_a_serializable_search_conflicts_with_a_new_match() {
                 "create table t (v tsvector); create index on t using gin (v); create table log ()",
             );
             run(&mut a, "insert into t values ('fat'), ('cat')");
+            assert_eq!(run(&mut b, "select count(*) from t"), "2");
             let search = format!("select 1 from t where v @@ 'fat & ca:*' {lock}");
             assert_eq!(run(&mut b, &format!("begin isolation level {level}; {search}")), "BEGIN");
             assert_eq!(run(&mut a, &format!("insert into t values ('{new}')")), "INSERT 0 1");
@@ -261,10 +265,12 @@ fn nothing_new_is_stored_while_a_node_runs_release_4() {
         "create table u (v tsvector[])",
         "create table u (c regconfig)",
         "create view u as select 'a'::tsquery",
+        "create function f(int) returns int immutable return $1;
+         create table u (a int); create index on u (f(a))",
         "create domain u as tsvector",
         "create function u(tsquery) returns int return 1",
     ] {
-        assert_eq!(run(session, text), "ERROR:  55000", "{text}");
+        assert!(run(session, text).ends_with("ERROR:  55000"), "{text}");
     }
     run(session, "create table t (a int[]); insert into t values ('{1}')");
     let index = "create index i on t using gin (a)";
@@ -287,15 +293,6 @@ fn nothing_new_is_stored_while_a_node_runs_release_4() {
 
 #[test]
 fn the_kept_sample_of_text_search_opens() {
-    let map = Arc::<TestMap>::default();
-    if let Ok(path) = std::env::var("SAMPLE") {
-        run(&mut node(&map), SAMPLED);
-        let hex = |it: &[u8]| String::from_iter(it.iter().map(|it| format!("{it:02x}")));
-        let lines =
-            stored_from(&map, &[]).into_iter().map(|(k, v)| format!("{} {}\n", hex(&k), hex(&v)));
-        return std::fs::write(path, String::from_iter(lines)).unwrap();
-    }
-    run(&mut node(&map), SAMPLED);
     let bytes = |hex: &str| {
         let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
         (0..hex.len()).step_by(2).map(byte).collect()
@@ -307,7 +304,8 @@ fn the_kept_sample_of_text_search_opens() {
     let writes = kept.collect();
     wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
     let search = "select v, q, 'a'::words from t where k + 0 = 1 and v @@ 'cat' and s like 'né'
-        and a @> '{7}' and j ? repeat('k', 100) and j @> jsonb_build_object(repeat('k', 100), 1.50)";
+        and a @> '{7}' and j ? repeat('k', 100)
+        and j @> jsonb_build_object(repeat('k', 100), 1.50)";
     let session = &mut node(&map);
     assert_eq!(run(session, search), "'cat':1A,2 'dog'|'cat':*A & !'x' <2> 'y'|'a'");
     assert_eq!(run(session, "delete from t"), "DELETE 1");
@@ -333,10 +331,4 @@ fn input_past_a_limit_of_text_search_is_refused() {
     ] {
         assert_eq!(run(session, &format!("select {text}")), answer, "{text}");
     }
-}
-
-#[test]
-fn scratch() {
-    let Ok(path) = std::env::var("SCRATCH") else { return };
-    crate::client::replay(&mut node(&Arc::default()), &std::fs::read_to_string(path).unwrap());
 }

@@ -3,7 +3,8 @@
 //! Its bytes are a stored format, and have PostgreSQL's order of vectors. They begin with the size
 //! that PostgreSQL would store and the number of lexemes, in four bytes each. Each lexeme follows
 //! in order: a byte that is 1 if it has no positions, its text, and a zero. Then come the number of
-//! its positions less one in a byte, and each position with its weight in two, with all bits flipped.
+//! its positions less one in a byte, and each position with its weight in two. The bits of both
+//! are flipped.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

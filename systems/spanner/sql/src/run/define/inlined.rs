@@ -1,0 +1,64 @@
+//! Keeps the functions that indexes and generated columns call from changing their results.
+
+use std::sync::Arc;
+
+use spanner_values::{Error, Expr, Result, Volatility, quote_name};
+
+use crate::bind::inlined_body;
+use crate::catalog::{Catalog, Index, Key, Namespace, Routine, Table};
+use crate::run::Context;
+
+impl Context {
+    /// Fails if a definition has changed the result of a function that an index or a generated
+    /// column uses, or has added such a use while a node lacks those.
+    pub(super) async fn check_inlined_routines(&self, before: &Arc<Catalog>) -> Result<()> {
+        let names = self.namespace().stored();
+        let before = Namespace::of_stored_texts(before, names.scope.database);
+        let is_candidate = |it: &Routine| it.declared_volatility() == Volatility::Immutable;
+        for (object, _) in before.routines().filter(|(_, it)| is_candidate(it)) {
+            let Some(current) = names.catalog.object(object.oid) else { continue };
+            for table in names.tables().filter(|it| may_compute_with(it, &current.name)) {
+                let is_same = inlined_body(&before, object) == inlined_body(&names, current);
+                let is_old = before.catalog.table(table.oid).is_ok_and(|it| Arc::ptr_eq(it, table));
+                if is_same && is_old {
+                    continue;
+                }
+                let rules = self.bind(|it| it.rules(table))?;
+                let of_indexes =
+                    rules.indexes.iter().flat_map(|it| it.keys.iter().chain(&it.predicate));
+                let is_call =
+                    &mut |it: &Expr| matches!(it, Expr::Routine(call, _) if call.oid == object.oid);
+                if !of_indexes
+                    .chain(rules.generated.iter().map(|it| &it.1))
+                    .any(|it| it.contains(is_call))
+                {
+                    continue;
+                } else if !is_same {
+                    let hint = format!(
+                        "Drop the index or the generated column of \"{}\" that calls it first.",
+                        table.name
+                    );
+                    return Err(Error::unsupported(format!(
+                        "this change of the function {}",
+                        object.name
+                    ))
+                    .with_hint(hint));
+                }
+                self.transaction.require_release_5("a function in an index or a column").await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether an index or a generated column of a table may call a function with a name.
+fn may_compute_with(table: &Table, name: &str) -> bool {
+    let call = quote_name(name) + "(";
+    let has_call = |text: &String| text.contains(&call);
+    let is_in_index = |index: &Index| {
+        index.predicate.as_ref().is_some_and(has_call)
+            || index.keys.iter().any(|it| matches!(&it.0, Key::Expression(text) if has_call(text)))
+    };
+    table.indexes.iter().any(is_in_index)
+        || table.live_columns().any(|(_, it)| it.is_generated && it.default.iter().any(has_call))
+}
