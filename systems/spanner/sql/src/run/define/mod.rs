@@ -11,6 +11,7 @@ mod drop;
 mod grants;
 mod index;
 mod inheritance;
+mod inlined;
 mod like;
 mod materialized;
 mod methods;
@@ -72,6 +73,7 @@ impl Context {
                 self.inherit_triggers()?;
                 self.check_temporary_references()?;
                 self.check_tables_in_use(&catalog, mark)?;
+                self.check_inlined_routines(&catalog).await?;
                 self.check_new_collations().await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }

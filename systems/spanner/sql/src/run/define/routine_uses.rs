@@ -178,11 +178,14 @@ impl SessionState {
 /// Refuses an immutable function of a user where values are computed without a session.
 pub fn refuse_immutable_routine(expr: &Expr, place: &str) -> Result<()> {
     let is_immutable = |it: &Expr| match it {
-        Expr::Routine(call, _) => call.volatility == Volatility::Immutable,
+        Expr::Routine(call, _) => {
+            call.volatility == Volatility::Immutable && call.inlined.0.is_none()
+        }
         _ => false,
     };
     if expr.contains(&mut |part| is_immutable(part)) {
-        return Err(Error::unsupported(format!("a function of a user in {place}")));
+        return Err(Error::unsupported(format!("this function of a user in {place}"))
+            .with_hint("Its body must be one expression of built-in functions."));
     }
     Ok(())
 }
