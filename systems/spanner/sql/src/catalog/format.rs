@@ -28,6 +28,9 @@ const OBJECT: u8 = 3;
 const MORE_TYPES: u8 = 4;
 const SEARCH: u8 = 5;
 
+/// `regconfig` and its arrays. Release 4 lets a routine have them, but no column.
+const REGCONFIG_OIDS: [u32; 2] = [3734, 3735];
+
 /// The value of a key of the catalog.
 #[derive(Serialize, Deserialize)]
 pub enum Entry {
@@ -104,7 +107,8 @@ impl Relation {
     pub fn needs_release_5(&self) -> bool {
         let is_inverted =
             matches!(self, Relation::Table(it) if it.indexes.iter().any(|it| it.is_inverted));
-        is_inverted || self.columns().iter().any(|it| !it.is_dropped && is_of_search(it.type_oid))
+        let is_new = |oid| is_of_search(oid) || REGCONFIG_OIDS.contains(&oid);
+        is_inverted || self.columns().iter().any(|it| !it.is_dropped && is_new(it.type_oid))
     }
 }
 
@@ -122,8 +126,10 @@ impl Object {
     }
 }
 
+/// Returns whether an OID is that of `tsvector`, of `tsquery`, or of their arrays. Each definition
+/// asks this for all columns, so it does not search the table of types.
 fn is_of_search(oid: u32) -> bool {
-    Type::from_oid(oid).is_some_and(|it| first_version_with(it) == SEARCH)
+    matches!(oid, 3614 | 3615 | 3643 | 3645)
 }
 
 /// Returns the first version whose readers all know a type.

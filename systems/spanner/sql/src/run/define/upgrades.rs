@@ -77,7 +77,7 @@ impl SessionState {
     /// node lacks those.
     pub(super) async fn check_new_collations(&self) -> Result<()> {
         let base = self.transaction.committed_catalog();
-        if !needs_release_5(base) && needs_release_5(&self.catalog()) {
+        if needs_release_5(&self.catalog()) && !needs_release_5(base) {
             self.transaction.require_release_5("text search").await?;
         }
         let is_new = |relation: &Relation| {
