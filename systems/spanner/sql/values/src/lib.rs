@@ -35,6 +35,7 @@ mod record_text;
 mod regex;
 mod regression;
 mod search;
+mod search_settings;
 mod size;
 pub mod stored;
 mod styled;

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::search::SearchSettings;
+use crate::search_settings::SearchSettings;
 use crate::{Result, error};
 
 /// PostgreSQL's bounds of `extra_float_digits`.

@@ -12,11 +12,13 @@ use super::tokens::{Kind, Token, tokens};
 use super::vector::Position;
 use super::{Configuration, Steps};
 use crate::size::check_size;
-use crate::{Result, Type, error, fail, parse_bool};
+use crate::{Result, Type, error, fail};
 
 /// A cover has at most this many tokens for each word of the headline, but may always have 100.
 const COVER_TOKENS_PER_WORD: i64 = 10;
 const LEAST_COVER_TOKENS: i64 = 100;
+
+const TRUE_WORDS: [&str; 6] = ["1", "on", "t", "true", "y", "yes"];
 
 pub(crate) struct Options {
     start: String,
@@ -95,7 +97,9 @@ impl Options {
             "maxwords" => self.max_words = number?,
             "shortword" => self.short_word = number?,
             "maxfragments" => self.max_fragments = number?,
-            "highlightall" => self.highlights_all = parse_bool(&value) == Some(true),
+            "highlightall" => {
+                self.highlights_all = TRUE_WORDS.iter().any(|it| value.eq_ignore_ascii_case(it))
+            }
             _ => fail!(INVALID_PARAMETER, "unrecognized headline parameter: \"{name}\""),
         }
         Ok(())

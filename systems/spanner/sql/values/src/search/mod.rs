@@ -6,13 +6,12 @@
 //!
 //! Indexes and generated columns store lexemes, so the lexemes of a text must never change.
 
-mod configuration;
 pub(crate) mod headline;
 pub(crate) mod input;
+mod lexemes;
 pub(crate) mod matching;
 pub(crate) mod query;
 pub(crate) mod rank;
-mod settings;
 mod tokens;
 pub(crate) mod trigrams;
 pub(crate) mod vector;
@@ -22,8 +21,7 @@ use std::sync::LazyLock;
 
 use regex_automata::meta::Regex;
 
-pub(crate) use self::configuration::Configuration;
-pub(crate) use self::settings::{SearchSettings, Similarity};
+pub(crate) use crate::search_settings::{Configuration, Similarity};
 use crate::{Result, fail};
 
 /// The steps of one call. A function cannot be cancelled, and this many take about a second.
