@@ -16,7 +16,6 @@ use alloc::vec::Vec;
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::sessions::SWEPT_AT_ONCE;
 use super::{Applied, Change, Command, Database, GRACE, Ownership, Session, keys};
 use crate::response::SessionId;
 
@@ -142,8 +141,8 @@ impl Database {
         if self.revocation(node) != Some(revocation) {
             return;
         }
-        let owners = self.held_by(node, SWEPT_AT_ONCE);
-        if owners.len() < SWEPT_AT_ONCE {
+        let owners = self.held_by(node, self.limits.sessions_at_once);
+        if owners.len() < self.limits.sessions_at_once {
             self.remove(&keys::revocation(node));
         }
         for Ownership { session, .. } in owners {

@@ -59,7 +59,7 @@ impl Database {
             Import::Begin(zxid) => {
                 let was_upgraded = self.is_upgraded();
                 let skipped_any_version = self.skips_any_version();
-                *self = Database::default();
+                *self = Database::default().with_limits(self.limits);
                 if was_upgraded {
                     self.upgrade();
                 }

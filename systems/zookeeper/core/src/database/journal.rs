@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Applied, Command, Database, keys};
+use super::{Applied, Command, Database, Limits, keys};
 use crate::response::Zxid;
 
 /// An applied command.
@@ -19,6 +19,9 @@ pub struct JournalEntry {
     pub(crate) zxid: Zxid,
     /// The earliest deadline after the command.
     pub(crate) deadline: Option<u64>,
+    /// The limits of the database from which it was read.
+    #[serde(skip)]
+    pub(crate) limits: Limits,
 }
 
 impl Database {
@@ -32,7 +35,8 @@ impl Database {
     /// Returns the journal from the entry with this index on.
     pub(crate) fn journal(&self, first: u64) -> Vec<JournalEntry> {
         let entries = (first..).map_while(|index| self.entry(&keys::journal_entry(index)));
-        entries.map_while(|entry| postcard::from_bytes(entry.value).ok()).collect()
+        let entries = entries.map_while(|entry| postcard::from_bytes(entry.value).ok());
+        entries.map(|entry| JournalEntry { limits: self.limits, ..entry }).collect()
     }
 
     pub(super) fn journal_length(&self) -> u64 {
@@ -42,7 +46,8 @@ impl Database {
 
     pub(super) fn extend_journal(&mut self, command: Command, time: u64, reply: Applied) {
         let deadline = self.next_ending().map(|(time, _)| time);
-        let entry = JournalEntry { command, time, reply, zxid: self.totals.zxid, deadline };
+        let zxid = self.totals.zxid;
+        let entry = JournalEntry { command, time, reply, zxid, deadline, limits: self.limits };
         let length = self.journal_length();
         let bytes = postcard::to_allocvec(&entry).expect("A vector can grow.");
         self.insert(&keys::journal_entry(length), &[], &bytes);

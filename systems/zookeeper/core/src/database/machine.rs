@@ -6,14 +6,11 @@ use core::fmt::{self, Display};
 use bytes::Bytes;
 use replica::{Directory, Machine};
 use serde::{Deserialize, Serialize};
-use storage::tree::{NewEntry, RunWriter, Tree};
+use storage::tree::{NewEntry, RunWriter};
 
 use super::intent::INTENT;
-use super::{Applied, Command, Database, Totals, keys};
+use super::{Applied, Command, Database, Limits, Totals, keys};
 use crate::request::Transaction;
-
-/// The size at which a part is full, in bytes.
-const PART_SIZE: usize = 256 << 10;
 
 /// The approximate size of a command without its transactions, in bytes of memory.
 const COMMAND_WEIGHT: usize = 128;
@@ -29,6 +26,8 @@ pub struct Part {
     totals: Option<Totals>,
     /// The key, the attributes and the value of each entry.
     entries: Vec<[Bytes; 3]>,
+    #[serde(skip)]
+    limits: Limits,
 }
 
 impl Machine for Database {
@@ -70,10 +69,11 @@ impl Machine for Database {
     }
 
     fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
-        let mut part = Part { totals: from.is_empty().then_some(self.totals), entries: Vec::new() };
+        let totals = from.is_empty().then_some(self.totals);
+        let mut part = Part { totals, entries: Vec::new(), limits: self.limits };
         let mut size = 0;
         for entry in self.tree.from(keys::position(from)) {
-            if size >= PART_SIZE {
+            if size >= self.limits.part_bytes {
                 return (part, Some(Bytes::copy_from_slice(entry.name)));
             }
             size += entry.size();
@@ -85,7 +85,7 @@ impl Machine for Database {
 
     fn add_part(&mut self, part: Part) {
         if let Some(totals) = part.totals {
-            *self = Database { totals, tree: Tree::default(), changes: None, has_journal: false };
+            *self = Database::without_entries(totals, part.limits);
         }
         let mut run = RunWriter::default();
         for [name, attributes, value] in &part.entries {

@@ -64,6 +64,24 @@ pub struct Database {
     /// replicated.
     changes: Option<Vec<Change>>,
     has_journal: bool,
+    limits: Limits,
+}
+
+/// How much a database does at a time. All replicas have the same, because they decide what a
+/// command does. Only simulations change them, so no disk and no message has them.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Limits {
+    /// The sessions and znodes that one command ends or releases.
+    pub sessions_at_once: usize,
+    /// The size at which a part is full, in bytes.
+    pub part_bytes: usize,
+}
+
+impl Default for Limits {
+    /// Returns the limits with which a command takes a few milliseconds.
+    fn default() -> Limits {
+        Limits { sessions_at_once: 1024, part_bytes: 256 << 10 }
+    }
 }
 
 /// The numbers that describe a whole database.
@@ -91,8 +109,7 @@ impl Default for Database {
     /// Returns the database with the znodes that every ZooKeeper has.
     fn default() -> Database {
         let totals = Totals { zxid: FIRST_ZXID, ..Totals::default() };
-        let mut database =
-            Database { totals, tree: Tree::default(), changes: None, has_journal: false };
+        let mut database = Database::without_entries(totals, Limits::default());
         let with = |children| Znode { children, length: Some(0), ..Znode::default() };
         let acl = Vec::from([Acl { permissions: READ, id: Id::Anyone }]);
         let config = Znode { acl, aversion: -1, ..with(0) };
@@ -152,6 +169,18 @@ impl Database {
         let is_followed = self.changes.is_some();
         core::mem::swap(self.changes.get_or_insert_default(), changes);
         is_followed
+    }
+
+    pub(crate) fn limits(&self) -> Limits {
+        self.limits
+    }
+
+    pub(crate) fn with_limits(self, limits: Limits) -> Database {
+        Database { limits, ..self }
+    }
+
+    fn without_entries(totals: Totals, limits: Limits) -> Database {
+        Database { totals, tree: Tree::default(), changes: None, has_journal: false, limits }
     }
 
     fn note(&mut self, change: impl FnOnce() -> Change) {

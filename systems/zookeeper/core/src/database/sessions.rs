@@ -20,9 +20,6 @@ use crate::response::{Error, Response, SessionId};
 /// tick.
 pub const GRACE: u64 = 1000;
 
-/// The number of sessions and znodes that one command ends, so that it takes a few milliseconds.
-pub(super) const SWEPT_AT_ONCE: usize = 1024;
-
 /// The highest byte of the number of a session, in which ZooKeeper has the number of a server.
 const SESSION_BASE: SessionId = 1 << 56;
 
@@ -130,7 +127,7 @@ impl Database {
     /// Ends the sessions and deletes the znodes whose deadlines have passed, each in a transaction
     /// of its own. A renewal that is earlier in the log has moved its deadline, so it wins.
     pub(super) fn sweep(&mut self, time: u64) {
-        for _ in 0..SWEPT_AT_ONCE {
+        for _ in 0..self.limits.sessions_at_once {
             let Some((_, ending)) = self.next_ending().filter(|(at, _)| *at <= time) else {
                 return;
             };

@@ -31,7 +31,7 @@ use simulator::timed::SECONDS;
 use simulator::{AnySubject, Clocks, InterfaceEvent, Scale, SystemModel};
 
 use crate::acl::Identity;
-use crate::database::{Handshake, Password};
+use crate::database::{self, Handshake, Password};
 use crate::request::{ANY_VERSION, Create, Lifetime, Read, Request, Transaction, Write};
 use crate::response::Zxid;
 use crate::server::{Call, Greeting, Ordered, Reply, Settings};
@@ -166,6 +166,10 @@ parameters! {
         /// The time for which a node waits for a silent peer that is up, as with `syncLimit` and
         /// `initLimit`. With 0, it waits for an election timeout.
         sync_limit: Duration = Duration::ZERO => [Duration::from_millis(1_500)],
+        /// The sessions and znodes that one command ends or releases.
+        sessions_at_once: usize = database::Limits::default().sessions_at_once => [1, 2],
+        /// The size at which a part of a snapshot or a backup is full, in bytes.
+        part_bytes: usize = database::Limits::default().part_bytes => [2_000],
     }
 }
 
@@ -224,7 +228,7 @@ impl Exhibit for Server<Engine> {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { kept_weight, commands_at_once, .. } = lab.own;
+        let Tuning { kept_weight, commands_at_once, sessions_at_once, part_bytes, .. } = lab.own;
         let has_observer = lab.own.observer && lab.nodes.is_multiple_of(2);
         let founder = |node: NodeId| founder(node, has_observer && node.index() + 1 == lab.nodes);
         let (founders, limits) = (
@@ -235,7 +239,8 @@ impl Exhibit for Server<Engine> {
         order.message_weight = lab.own.message_weight;
         let order = Zab::new(order);
         let mut machine = Replicated::default();
-        *machine.inner_mut() = Database::with_journal();
+        *machine.inner_mut() =
+            Database::with_journal().with_limits(database::Limits { sessions_at_once, part_bytes });
         let replica = Replica::with_limits(node, founders, order, machine, limits);
         let setup = Setup::founder(node, founders.iter().map(founder).collect());
         let limit = lab.own.sync_limit;
@@ -257,6 +262,8 @@ impl Exhibit for Server<Engine> {
             ("commands_at_once", lab.own.commands_at_once),
             ("batch_weight", lab.own.batch_weight),
             ("message_weight", lab.own.message_weight),
+            ("sessions_at_once", lab.own.sessions_at_once),
+            ("part_bytes", lab.own.part_bytes),
         ];
         match limits.into_iter().find(|(_, value)| *value == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),

@@ -53,10 +53,10 @@ impl<'a> Timeline<'a> {
             revoked: BTreeMap::new(),
             revocations: 0,
         };
-        for JournalEntry { command, time, reply, zxid, deadline } in journal {
+        for JournalEntry { command, time, reply, zxid, deadline, limits } in journal {
             timeline.follow_intent(command)?;
             timeline.check_is_needed(command)?;
-            let own = timeline.apply(command, *time);
+            let own = timeline.apply(command, *time, limits.sessions_at_once);
             let expected = (&own, timeline.last().zxid, timeline.next_ending().map(|it| it.0));
             let actual = (reply, *zxid, *deadline);
             if actual != expected {
@@ -108,11 +108,11 @@ impl<'a> Timeline<'a> {
         self.holds.get(&owner.session).is_some_and(|hold| hold.generation == owner.generation)
     }
 
-    fn apply(&mut self, command: &'a Command, time: u64) -> Applied {
+    fn apply(&mut self, command: &'a Command, time: u64, at_once: usize) -> Applied {
         match command {
             Command::Connect(handshake) => return self.connect(handshake, time),
             Command::Batch(batch) => return self.execute(batch, time),
-            Command::Sweep => self.sweep(time),
+            Command::Sweep => self.sweep(time, at_once),
             Command::Upgrade => self.is_upgraded = true,
             Command::Hold(owner, node) => return self.hold(*owner, *node, time),
             Command::Release(owners) => {
@@ -125,11 +125,13 @@ impl<'a> Timeline<'a> {
                 self.revoked.insert(*node, self.revocations);
             }
             Command::Reclaim(node, number) if self.revoked.get(node) == Some(number) => {
-                self.revoked.remove(node);
-                for (session, hold) in self.holds.clone() {
-                    if hold.node == *node {
-                        self.free(session, (time + GRACE + 1) as i64, time);
-                    }
+                let mut holds = self.holds.clone();
+                holds.retain(|_, hold| hold.node == *node);
+                if holds.len() < at_once {
+                    self.revoked.remove(node);
+                }
+                for session in holds.into_keys().take(at_once) {
+                    self.free(session, (time + GRACE + 1) as i64, time);
                 }
             }
             Command::Revoke(_) | Command::Reclaim(..) | Command::SkipAnyVersion => {}
@@ -239,10 +241,12 @@ impl<'a> Timeline<'a> {
         Applied::Executed(results)
     }
 
-    fn sweep(&mut self, time: u64) {
+    fn sweep(&mut self, time: u64, mut left: usize) {
         while let Some((deadline, ending)) = self.next_ending()
             && deadline <= time
+            && left > 0
         {
+            left -= 1;
             match ending {
                 Ending::Session(session) => self.end_session(session, time),
                 Ending::Znode(_, path) => {

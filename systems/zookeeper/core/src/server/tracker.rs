@@ -25,9 +25,6 @@ const TICK: Duration = Duration::from_millis(GRACE / 4);
 /// has stopped answering by then. A wrong suspicion costs one command for each of its sessions.
 const MAX_SILENCE: u64 = GRACE;
 
-/// The sessions that one command releases, so that it takes a few milliseconds.
-const RELEASED_AT_ONCE: usize = 1024;
-
 /// The state of a node about holds. Its times are milliseconds in which it has known a leader, and
 /// its moments are [working times](replica::Replica::working_time).
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -137,7 +134,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
         ended.retain(|(owner, _)| {
             database.hold_of(owner.session).is_some_and(|it| it.generation == owner.generation)
         });
-        releasing.extend(ended.drain(..ended.len().min(RELEASED_AT_ONCE)));
+        releasing.extend(ended.drain(..ended.len().min(database.limits().sessions_at_once)));
         let silence = |last: u64| u32::try_from(time.saturating_sub(last)).unwrap_or(u32::MAX);
         let owners = Vec::from_iter(releasing.iter().map(|&(owner, last)| (owner, silence(last))));
         if !owners.is_empty() {
