@@ -88,8 +88,8 @@ impl Default for Steps {
 const DELETED_AT_ONCE: usize = if cfg!(test) { 2 } else { 1024 };
 
 /// The number of tombstones from which one pass inserts them all. The pass builds the bounds of up
-/// to 64 blocks again, so it does not pay for fewer.
-const MIN_BULK: usize = if cfg!(test) { 2 } else { 64 };
+/// to 64 blocks again, so it does not pay for fewer, unless those are all that a delete collects.
+const MIN_BULK: usize = 64;
 
 /// The number of versions of a key that a range skips one by one. Then it searches for the next.
 const SKIPPED_VERSIONS: usize = if cfg!(test) { 2 } else { 16 };
@@ -485,7 +485,8 @@ impl Write<'_> {
         if pairs.iter().any(|kv| kv.mod_revision == revision) {
             self.begin_rewrite();
         }
-        if pairs.len() < MIN_BULK || self.rewrites_before.is_some() {
+        let min_bulk = MIN_BULK.min(self.store.steps.scans.deleted_at_once);
+        if pairs.len() < min_bulk || self.rewrites_before.is_some() {
             return pairs.iter().for_each(|kv| self.insert_tombstone(&kv.key));
         }
         let mut numbers = Vec::with_capacity(pairs.len());
