@@ -76,7 +76,11 @@ impl Leases {
 
 /// Returns whether a request is about a lease, or is a listing.
 pub fn concerns(request: &Request) -> bool {
-    request.key.name.starts_with(PREFIX.as_bytes()) || matches!(request.action, Action::Keys { .. })
+    is_lease(&request.key) || matches!(request.action, Action::Keys { .. })
+}
+
+pub fn is_lease(key: &Key) -> bool {
+    key.name.starts_with(PREFIX.as_bytes())
 }
 
 /// Checks the reads of leases, and each page of a listing. A scan is a sequence of such pages.

@@ -51,6 +51,7 @@ use crate::key::{Key, Layout};
 use crate::node::{Call, Mutant, Settings};
 use crate::request::{Action, Consistency, Quorum, Request};
 use crate::roster::{Description, Member, Roster, Stage};
+use crate::store::Frame;
 pub use clients::MixedClients;
 pub use machine::{Machine, Order};
 use story::invitation;
@@ -74,7 +75,7 @@ const MUTANT_RUNS: &[(&str, u64)] = &[
     ("no-monotonic-reads", 300),
     ("no-monotonic-writes", 2_500),
     ("no-writes-follow-reads", 0),
-    ("expires-alone", 200),
+    ("expires-alone", 50),
     ("keeps-expired", 20),
     ("reads-expired", 100),
     ("lists-early", 100),
@@ -199,6 +200,11 @@ parameters! {
         memory_bytes: u64 = 8_000 => [16, 1 << 30],
         /// Whether calls for one key share a request. They wait for the next event of their node.
         shares_requests: bool = false => [true],
+        /// The size of a frame of the log. Checkpoints cut the keys above a 64th of it into parts,
+        /// and a write that takes three quarters of it names its removed versions by bits.
+        frame_bytes: usize = Frame::SERVED.0 => [64, 640],
+        /// The size of a replica's dirty keys from which it is flushed, even if memory is left.
+        sealed_bytes: usize = Settings::default().sealed_bytes => [500],
     }
 }
 
@@ -247,6 +253,7 @@ impl Exhibit for Machine {
             batch,
             max_bytes,
             memory_bytes: lab.own.memory_bytes.saturating_mul([1, 2, 16][me.index() % 3]),
+            sealed_bytes: lab.own.sealed_bytes,
             block_bytes: 100,
             scrub_period: Duration::from_secs(2),
             // Only lasting damage is given up.
@@ -254,8 +261,9 @@ impl Exhibit for Machine {
             shares_requests,
             ..Settings::default()
         };
-        let node = Node::new(me, Roster(roster.collect()), settings, lab.mutant).with_files();
-        Machine::new(node.accepting_loss(), lab.nodes, has_expiry(lab))
+        let mut node = Node::new(me, Roster(roster.collect()), settings, lab.mutant);
+        node.store.frame = Frame(lab.own.frame_bytes);
+        Machine::new(node.with_files().accepting_loss(), lab.nodes, has_expiry(lab))
     }
 
     const THEORY_SIZES: &'static [usize] = &[3, 5, 9];
@@ -269,13 +277,16 @@ impl Exhibit for Machine {
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
-        if lab.own.batch == 0 {
-            return Err("batch takes a number above 0".into());
+        let limits = [
+            ("batch", lab.own.batch),
+            ("part_bytes", lab.own.part_bytes),
+            ("page_bytes", lab.own.page_bytes),
+            ("frame_bytes", lab.own.frame_bytes),
+        ];
+        match limits.into_iter().find(|(_, value)| *value == 0) {
+            Some((name, _)) => Err(format!("{name} takes a number above 0")),
+            None => Ok(()),
         }
-        if lab.own.part_bytes == 0 {
-            return Err("part_bytes takes a number above 0".into());
-        }
-        (lab.own.page_bytes > 0).then_some(()).ok_or("page_bytes takes a number above 0".into())
     }
 
     /// In the end all nodes are up, because a new primary waits for all members.

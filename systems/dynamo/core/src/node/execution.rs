@@ -224,7 +224,7 @@ impl Node {
             self.has_been_active = true;
             self.saved_bytes += update.bytes();
             self.note_late_versions(&update.key, update.added_dots(), None);
-            out.save(Record::of(update.clone(), before));
+            out.save(Record::of(update.clone(), before, self.store.frame));
         }
         update
     }

@@ -117,6 +117,8 @@ pub struct Settings {
     pub max_bytes: u64,
     /// The memory for the data of a [`StoredNode`](crate::StoredNode) that evicts no keys.
     pub memory_bytes: u64,
+    /// The size of a replica's dirty keys from which it is flushed, even if memory is left.
+    pub sealed_bytes: usize,
     /// The size of a block of its files before compression.
     pub block_bytes: usize,
     /// The least time between the beginnings of two scrubs of its files.
@@ -152,6 +154,8 @@ impl Default for Settings {
             jitter: Duration::from_millis(150),
             max_bytes: 8 << 30,
             memory_bytes: 2 << 30,
+            // A seal then takes some 50 ms.
+            sealed_bytes: 32 << 20,
             // A read of one key decompresses a whole block.
             block_bytes: 8 << 10,
             scrub_period: Duration::from_secs(3_600),
@@ -175,7 +179,7 @@ pub struct Node {
     me: NodeId,
     settings: Settings,
     mutant: Option<Mutant>,
-    store: Store,
+    pub(crate) store: Store,
     pub(crate) engine: files::Engine,
     files: files::FileWork,
     ring: Ring,

@@ -41,7 +41,7 @@ pub(crate) use chores::{Agenda, Chores};
 pub use holes::Hole;
 pub(crate) use holes::Inspection;
 pub use layers::{Layering, Manifest};
-pub(crate) use oversized::change_bytes;
+pub(crate) use oversized::{Frame, change_bytes};
 pub use patches::{Baseline, Excess, Patch};
 pub(crate) use population::Population;
 pub use replica::{Header, Replica, Slot};
@@ -50,10 +50,6 @@ pub(crate) use salvage::{Condition, Salvaged};
 pub(crate) use sizes::Sizes;
 pub(crate) use snapshot::{Found, Snapshot};
 pub use staging::Staging;
-
-/// The size from which a write of a key may not fit into a frame. Up to it, the removals and their
-/// markers take at most 20 MiB, beside the 32 MiB that commands may add.
-const OVERSIZED_BYTES: usize = 16 << 20;
 
 /// A record of the log. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -132,6 +128,7 @@ pub struct Store {
     sizes: Sizes,
     /// The latest time of a stamp that this node has made or heard of.
     clock: u64,
+    pub(crate) frame: Frame,
 }
 
 impl Store {
@@ -146,6 +143,7 @@ impl Store {
             staged: BTreeMap::new(),
             sizes: Sizes::default(),
             clock: 0,
+            frame: Frame::SERVED,
         }
     }
 
@@ -292,23 +290,23 @@ impl Store {
 
     /// Returns the record of an update from another node, before it is applied.
     pub(crate) fn record_of(&self, update: Arc<Update>) -> Record {
-        if !oversized::is_long(&update.change) {
+        if !self.frame.is_long(&update.change) {
             return Record::Update(update);
         }
         let slot = self.replica(update.key.place()).and_then(|it| it.slot(&update.key));
-        Record::of(update, slot.map(|slot| &*slot.object))
+        Record::of(update, slot.map(|slot| &*slot.object), self.frame)
     }
 
     /// Returns the versions of a key if a write of it may not fit into a frame.
     pub(crate) fn oversized(&self, key: &Key) -> Option<Arc<Object>> {
         let slot = self.replica(key.place())?.slot(key)?;
-        if slot.object.bytes() <= OVERSIZED_BYTES {
+        if slot.object.bytes() <= self.frame.oversized_bytes() {
             return None;
         }
         // The removal of a string is short, and a clone would keep it from changing in place.
         let string = slot.object.value(&Field::first(Kind::String)).unwrap_or_default();
         let rest = slot.object.bytes().saturating_sub(string.len());
-        (rest > OVERSIZED_BYTES).then(|| slot.object.clone())
+        (rest > self.frame.oversized_bytes()).then(|| slot.object.clone())
     }
 
     /// Applies a record.
@@ -439,7 +437,8 @@ impl Store {
 
     /// Returns the records that recover this store. They share its memory, and see no later change.
     pub fn records(&self) -> impl Iterator<Item = Record> + Send + use<> {
-        let replicas = self.replicas.iter().map(|(at, it)| records_of(*at, it, self.clock));
+        let replicas =
+            self.replicas.iter().map(|(at, it)| records_of(*at, it, self.clock, self.frame));
         let replicas = Vec::from_iter(replicas).into_iter().flatten();
         let met = self.met.clone().into_iter().map(Record::Met);
         [Record::Format10, Record::Members(self.roster.clone())]
@@ -456,6 +455,7 @@ fn records_of(
     partition: Partition,
     replica: &Replica,
     clock: u64,
+    frame: Frame,
 ) -> impl Iterator<Item = Record> + Send + use<> {
     let has_files = replica.has_files();
     let layering = has_files.then(|| replica.layering(clock)).into_iter().flatten();
@@ -463,7 +463,8 @@ fn records_of(
     let slots = replica.leaves.clone().into_iter().flat_map(Arc::unwrap_or_clone);
     let keys = slots.flat_map(move |mut slot| {
         slot.extra.strip(&seen);
-        let parts = (has_files || !slot.is_empty()).then(|| oversized::parts(slot.object.clone()));
+        let parts =
+            (has_files || !slot.is_empty()).then(|| oversized::parts(slot.object.clone(), frame));
         parts.into_iter().flatten().map(move |added| {
             let (key, context) = (slot.key.clone(), slot.extra.clone());
             let change = Change { removed: Vec::new(), added };
@@ -489,10 +490,10 @@ impl Record {
     }
 
     /// Returns the record of an update, given the versions before it if the key may be oversized.
-    pub(crate) fn of(update: Arc<Update>, before: Option<&Object>) -> Record {
+    pub(crate) fn of(update: Arc<Update>, before: Option<&Object>, frame: Frame) -> Record {
         let Update { key, dot, change: Change { removed, added }, context } = &*update;
         let before = match before {
-            Some(before) if oversized::is_long(&update.change) => before,
+            Some(before) if frame.is_long(&update.change) => before,
             _ => return Record::Update(update),
         };
         let bits = oversized::bits_of(before, removed);

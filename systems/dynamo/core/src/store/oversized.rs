@@ -9,15 +9,38 @@ use core::{iter, mem, slice};
 
 use dynamo_types::{Change, Content, Dot, Entry, Field, Object};
 
-/// The size at which a part is full, and from which removed versions may become bits. With one more
-/// version of at most 30 MiB and the name of its key, a part fills half a frame.
-const PART_BYTES: usize = 1 << 20;
+/// The size of a frame of the log in bytes. Only simulations have another one than the served.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Frame(pub usize);
 
-/// The size up to which a change fits into a frame as it is.
-const MAX_CHANGE_BYTES: usize = 48 << 20;
+impl Frame {
+    pub const SERVED: Frame = Frame(64 << 20);
+
+    /// Returns the size from which a write of a key may not fit: 16 MiB. Up to it, the removals and
+    /// their markers take at most 20 MiB, beside the 32 MiB that commands may add.
+    pub(super) fn oversized_bytes(self) -> usize {
+        self.0 / 4
+    }
+
+    /// Returns whether a change may not fit because of its removed versions. Up to 48 MiB, it fits
+    /// as it is.
+    pub(super) fn is_long(self, change: &Change) -> bool {
+        removed_bytes(&change.removed) > self.part_bytes() && change_bytes(change) > self.0 / 4 * 3
+    }
+
+    /// Returns the size at which a part is full, and from which removed versions may become bits:
+    /// 1 MiB. With one more version of at most 30 MiB and the name of its key, a part fills half a
+    /// frame.
+    fn part_bytes(self) -> usize {
+        self.0.div_ceil(64)
+    }
+}
 
 /// Returns the versions of a key in one part or more.
-pub(super) fn parts(object: Arc<Object>) -> impl Iterator<Item = Vec<Entry>> + Send + use<> {
+pub(super) fn parts(
+    object: Arc<Object>,
+    frame: Frame,
+) -> impl Iterator<Item = Vec<Entry>> + Send + use<> {
     let mut after = None;
     let mut has_ended = false;
     iter::from_fn(move || {
@@ -28,7 +51,7 @@ pub(super) fn parts(object: Arc<Object>) -> impl Iterator<Item = Vec<Entry>> + S
         let mut size = 0;
         has_ended = true;
         for (field, version) in object.iter_after(after.as_ref()) {
-            if size >= PART_BYTES {
+            if size >= frame.part_bytes() {
                 has_ended = false;
                 break;
             }
@@ -55,11 +78,6 @@ pub(super) fn value_bytes(entry: &Entry) -> usize {
         Content::Splice(splice) => splice.bytes(),
         Content::Counter(_) | Content::Increments(..) => 0,
     }
-}
-
-/// Returns whether a change may not fit into a frame because of its removed versions.
-pub(super) fn is_long(change: &Change) -> bool {
-    removed_bytes(&change.removed) > PART_BYTES && change_bytes(change) > MAX_CHANGE_BYTES
 }
 
 /// Returns a bit for each version of a key, which is set if it is removed.

@@ -68,9 +68,11 @@ impl Store {
 
     /// Returns the records that recover the clones. They precede all keys, and so begin empty.
     pub(super) fn staging_records(&self) -> impl Iterator<Item = Record> + Send + use<> {
-        self.staged.clone().into_iter().flat_map(|(key, clone)| {
+        let frame = self.frame;
+        self.staged.clone().into_iter().flat_map(move |(key, clone)| {
             let change = |added| Staging::Change(Change { removed: Vec::new(), added });
-            let steps = [Staging::Begin].into_iter().chain(oversized::parts(clone).map(change));
+            let steps =
+                [Staging::Begin].into_iter().chain(oversized::parts(clone, frame).map(change));
             steps.map(move |step| Record::Staging(key.clone(), Box::new(step)))
         })
     }

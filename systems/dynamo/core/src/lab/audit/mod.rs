@@ -8,6 +8,7 @@ mod acknowledgements;
 mod actors;
 mod catch_up;
 mod durability;
+mod expiries;
 mod freshness;
 mod quorums;
 mod repetitions;
@@ -37,6 +38,7 @@ pub struct Audit {
     acknowledgements: acknowledgements::Acknowledgements,
     actors: actors::Actors,
     durability: durability::Durability,
+    expiries: expiries::Expiries,
     freshness: freshness::Freshness,
     quorums: quorums::Quorums,
     repetitions: repetitions::Repetitions,
@@ -68,6 +70,7 @@ impl Audit {
         self.actors.receive(from, message);
         self.catch_up.receive(node, from, message);
         self.durability.receive(message);
+        self.expiries.receive(node, from, message);
         self.freshness.receive(node, from, message, now);
         self.quorums.receive(node, from, message);
         self.stamps.receive(node, from, message, now);
@@ -83,6 +86,7 @@ impl Audit {
             self.actors.check(&step),
             self.catch_up.check(&step),
             self.durability.check(&step),
+            self.expiries.check(&step),
             self.freshness.check(&step),
             self.quorums.check(&step),
             self.repetitions.check(&step),
@@ -138,7 +142,7 @@ impl Step<'_> {
     }
 
     fn own_write<'a>(&self, record: &'a Record) -> Option<&'a Update> {
-        let Record::Update(update) = record else { return None };
+        let (Record::Update(update) | Record::Removal(update, _)) = record else { return None };
         let replica = self.node.store().replica(update.key.place())?;
         (update.dot?.actor == replica.header().actor).then_some(update)
     }

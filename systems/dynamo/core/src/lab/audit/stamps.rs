@@ -21,7 +21,7 @@ pub struct Stamps {
 impl Stamps {
     pub fn note_record(&mut self, record: &Record) {
         let change = match record {
-            Record::Update(update) => &update.change,
+            Record::Update(update) | Record::Removal(update, _) => &update.change,
             Record::Staging(_, step) => match &**step {
                 Staging::Change(change) => change,
                 _ => return,

@@ -15,9 +15,6 @@ use crate::key::{Key, Partition};
 use crate::node::{Message, Mutant, Node, Settings};
 use crate::store::{Layering, Record, Replica, Sizes, Slot, rows};
 
-/// The dirty keys of one replica from which it is flushed. Its seal then takes some 50 ms.
-const MAX_SEALED_BYTES: usize = 32 << 20;
-
 /// The dirty keys of a replica that is being pulled count this many times less. They are unsettled
 /// until the pull ends, and would have to be written again.
 const PULLED_DIVISOR: usize = 4;
@@ -180,7 +177,7 @@ impl Node {
         let (largest, weight) = weights.max_by_key(|(_, weight)| *weight)?;
         // A replica that is too large counts as full memory. But a node whose keys fit into their
         // share never needs a file.
-        let is_too_large = trees > 0 && weight > MAX_SEALED_BYTES;
+        let is_too_large = trees > 0 && weight > self.settings.sealed_bytes;
         let memory = if is_too_large { u64::MAX } else { flushable as u64 };
         let merge_after = |after| {
             let later = replicas.clone().filter(|(partition, _)| Some(**partition) > after);
