@@ -16,7 +16,7 @@ use crate::descriptor::{File, FileId, Folder, Run, Session, TabletId};
 use crate::format::Damaged;
 use crate::format::sstable::{Block, Builder, Built};
 use crate::job::{Done, Job};
-use crate::merger::{Merger, Source, State};
+use crate::merger::{BATCH, Merger, Source, State};
 use crate::work::{Task, Work};
 
 /// The files that it writes at once, so that the merger need not wait for GFS.
@@ -73,6 +73,7 @@ impl Compaction {
             cuts_rows: !cx.view.has_older_server,
             block_bytes: cx.settings.block_bytes,
             file_bytes: cx.settings.file_bytes.max(1),
+            batch: BATCH.min(cx.settings.max_batch),
             large_row_bytes: cx.settings.row_bytes.div_ceil(LARGE_ROWS).max(1),
             builder: Builder::default(),
             large_row: None,

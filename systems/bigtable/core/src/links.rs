@@ -10,17 +10,16 @@ use bigtable_rows::Cell;
 use model::{Moment, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::interface::MAX_ROW_BYTES;
 use crate::message::Message;
 
 /// A message below this size need not wait. A thousand of them fill half of the peer's queue.
 const SMALL_BYTES: usize = 4 << 10;
 
-/// The bytes in flight below which another large message may leave.
-const WINDOW_BYTES: usize = 3 << 20;
+/// The number of parts that fill a window. A part has at most 1 MiB, unless it is a single cell.
+const PARTS_PER_WINDOW: usize = 3;
 
-/// The most bytes of a part, unless it is a single cell.
-const PART_BYTES: usize = 1 << 20;
+/// The size of a page above which its last row travels in parts, in windows: 48 MiB.
+const MAX_WHOLE_WINDOWS: usize = 16;
 
 /// What one node sends to another.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -48,8 +47,9 @@ pub(crate) struct Part {
     rest: Option<Box<Message>>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Links {
+    window_bytes: usize,
     links: BTreeMap<NodeId, Link>,
     last_number: u64,
     /// The packets that may leave.
@@ -73,24 +73,30 @@ enum Queued {
 }
 
 impl Links {
+    pub fn new(window_bytes: usize) -> Links {
+        Links { window_bytes, links: BTreeMap::new(), last_number: 0, ready: Vec::new() }
+    }
+
     /// Sends a message, or queues it until the deadline.
     pub fn send(&mut self, to: NodeId, mut message: Message, deadline: Moment) {
+        let window = self.window_bytes;
         // The platform drops what follows a message that fills the peer's queue by itself.
-        let is_full = self.links.get(&to).is_some_and(|link| link.bytes() >= 2 * WINDOW_BYTES);
+        let is_full = self.links.get(&to).is_some_and(|link| link.bytes() >= 2 * window);
         match message.size() {
-            ..SMALL_BYTES if !is_full => {
+            size if size < SMALL_BYTES.min(window) && !is_full => {
                 self.ready.push((to, Packet(Content::Message(None, message))))
             }
             size => {
                 let link = self.links.entry(to).or_default();
                 match message.last_cells() {
-                    Some(cells) if size > MAX_ROW_BYTES => {
+                    Some(cells) if size > MAX_WHOLE_WINDOWS * window => {
                         self.last_number += 1;
                         link.queue_parts(
                             self.last_number,
                             core::mem::take(cells),
                             message,
                             deadline,
+                            window / PARTS_PER_WINDOW,
                         );
                     }
                     _ => link.queue.push_back((size, deadline, Queued::Whole(message))),
@@ -133,7 +139,7 @@ impl Links {
 
     fn pump(&mut self, to: NodeId) {
         let Some(link) = self.links.get_mut(&to) else { return };
-        while link.bytes() < WINDOW_BYTES
+        while link.bytes() < self.window_bytes
             && let Some((size, deadline, queued)) = link.queue.pop_front()
         {
             self.last_number += 1;
@@ -148,13 +154,20 @@ impl Links {
 }
 
 impl Link {
-    fn queue_parts(&mut self, page: u64, cells: Vec<Cell>, rest: Message, deadline: Moment) {
+    fn queue_parts(
+        &mut self,
+        page: u64,
+        cells: Vec<Cell>,
+        rest: Message,
+        deadline: Moment,
+        part_bytes: usize,
+    ) {
         let part_at = |offset| Part { page, offset, cells: Vec::new(), rest: None };
         let mut part = part_at(0);
         let mut bytes = 0;
         for (offset, cell) in cells.into_iter().enumerate() {
             let size = size_of::<Cell>() + cell.qualifier.len() + cell.value.len();
-            if bytes > 0 && bytes + size > PART_BYTES {
+            if bytes > 0 && bytes + size > part_bytes {
                 self.queue.push_back((bytes, deadline, Queued::Part(part)));
                 part = part_at(offset);
                 bytes = 0;

@@ -19,7 +19,7 @@ use crate::format::sstable::{self, Block, Builder, Built};
 use crate::memtable::Memtable;
 
 /// The rows that a source takes from its memtable at once.
-const BATCH: usize = 256;
+pub const BATCH: usize = 256;
 
 /// The blocks from which a row is cut into parts. With blocks of 32 KiB, a narrower row has at most
 /// 128 KiB or 2,048 cells.
@@ -36,6 +36,8 @@ pub struct Merger {
     pub cuts_rows: bool,
     pub block_bytes: u64,
     pub file_bytes: u64,
+    /// The rows that a source takes from its memtable at once.
+    pub batch: usize,
     /// The size from which a row gets a file of its own, so that METADATA knows its size.
     pub large_row_bytes: u64,
     pub builder: Builder,
@@ -89,11 +91,11 @@ impl Source {
     }
 
     /// Finds the next rows. Returns false if that needs another file.
-    fn refill(&mut self) -> Result<bool, Damaged> {
+    fn refill(&mut self, batch: usize) -> Result<bool, Damaged> {
         if let Some((memtable, last)) = self.memtable.as_mut().filter(|_| self.rows.is_empty()) {
             let rest = memtable.rows.range::<[u8], _>((Bound::Excluded(&**last), Bound::Unbounded));
             self.rows.extend(
-                rest.take(BATCH)
+                rest.take(batch)
                     .map(|(key, it)| (key.clone(), it.all_strings().cloned().collect())),
             );
             self.rows.back().into_iter().for_each(|(key, _)| *last = key.clone());
@@ -126,7 +128,7 @@ impl Merger {
         self.output_row = self.large_row.take();
         while self.output_row.is_none() && self.builder.size() < self.file_bytes {
             for (index, source) in self.sources.iter_mut().enumerate() {
-                if !source.refill()? {
+                if !source.refill(self.batch)? {
                     return Ok(State::Needs(index));
                 }
             }

@@ -72,12 +72,12 @@ impl Node {
         roles.locks.description = description;
         Node {
             me,
+            links: Links::new(settings.window_bytes),
             settings,
             mutant,
             roles,
             view: View::default(),
             effects: Effects::default(),
-            links: Links::default(),
             connected: Vec::new(),
             relayed: Vec::new(),
             peers: BTreeMap::new(),

@@ -58,6 +58,11 @@ pub struct Settings {
     pub split_load: u64,
     /// The number of runs of similar size that a merging compaction waits for.
     pub merge_width: usize,
+    /// The bytes in flight to a peer below which another large message may leave.
+    pub window_bytes: usize,
+    /// A further cap on every batch and list, such as the dropped ranges of a tablet; at least 1.
+    /// Only simulations set one, to reach the ends of those.
+    pub max_batch: usize,
 }
 
 impl Settings {
@@ -91,6 +96,8 @@ impl Settings {
             split_bytes: 200 << 20,
             split_load: 5_000,
             merge_width: 4,
+            window_bytes: 3 << 20,
+            max_batch: usize::MAX,
         }
     }
 }

@@ -194,6 +194,10 @@ parameters! {
         merge_width: u8 = 2 => [3],
         /// How many in a hundred requests go to tables that all clients delete and create again.
         reuses: u64 = 10 => [0, 40],
+        /// The bytes in flight to a peer. A row of 16 times as many travels in parts.
+        window_bytes: usize = Settings::default().window_bytes => [4, 100],
+        /// A cap on every batch and list, such as the dropped ranges of a tablet.
+        max_batch: usize = usize::MAX => [1, 2],
     }
 }
 
@@ -237,6 +241,8 @@ impl Exhibit for Computer {
             split_load,
             row_bytes: lab.own.row_bytes,
             merge_width: lab.own.merge_width.into(),
+            window_bytes: lab.own.window_bytes,
+            max_batch: lab.own.max_batch,
             ..Settings::default()
         };
         let description = Description { name: node.to_string(), ..Description::default() };
@@ -249,9 +255,17 @@ impl Exhibit for Computer {
         if lab.own.row_bytes < MIN_ROW_BYTES {
             return Err(format!("row_bytes takes at least {MIN_ROW_BYTES}"));
         }
-        let names = ["memtable_bytes", "split_bytes", "split_load", "group_bytes"];
-        let values = [memtable_bytes, split_bytes, split_load, group_bytes];
-        match names.into_iter().zip(values).find(|(_, value)| !(1..1 << 40).contains(value)) {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
+        let sizes = [
+            ("memtable_bytes", memtable_bytes),
+            ("split_bytes", split_bytes),
+            ("split_load", split_load),
+            ("group_bytes", group_bytes),
+            ("window_bytes", lab.own.window_bytes as u64),
+        ];
+        match sizes.into_iter().find(|(_, value)| !(1..1 << 40).contains(value)) {
             Some((name, _)) => Err(format!("{name} takes a number above 0 and below 2^40")),
             None => Ok(()),
         }

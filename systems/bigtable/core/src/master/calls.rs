@@ -32,7 +32,7 @@ impl Master {
         let reply = match question {
             Question::Locate(name, place) => match self.table(&name) {
                 Ok(table) => {
-                    let located = Message::Located(client.1, table, self.near(table, &place));
+                    let located = Message::Located(client.1, table, self.near(table, &place, cx));
                     return self.hold(Action::Send(client.0, located));
                 }
                 Err(error) => Err(error),
@@ -79,10 +79,11 @@ impl Master {
         found.map(|(_, tablet)| tablet).ok_or_else(|| Error::no_table(name))
     }
 
-    fn near(&self, table: TableId, place: &Place) -> Vec<(ByteRange, Session)> {
-        let first = place.candidates(&self.catalog.tablets, table).take(PREFETCHED).last();
+    fn near(&self, table: TableId, place: &Place, cx: &Context<'_>) -> Vec<(ByteRange, Session)> {
+        let count = PREFETCHED.min(cx.settings.max_batch);
+        let first = place.candidates(&self.catalog.tablets, table).take(count).last();
         let near = first.into_iter().flat_map(|(id, _)| self.catalog.tablets.range(id.clone()..));
-        let near = near.take_while(|(id, _)| id.0 == table).take(2 * PREFETCHED);
+        let near = near.take_while(|(id, _)| id.0 == table).take(2 * count);
         near.filter_map(|(_, tablet)| Some((tablet.rows.clone(), tablet.server()?))).collect()
     }
 

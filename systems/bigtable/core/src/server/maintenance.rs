@@ -175,7 +175,7 @@ impl Server {
         for (id, tablet) in self.tablets.iter_mut().filter(|(_, it)| it.minor.is_none()) {
             if let Some((frozen, _)) = &tablet.frozen
                 && let Some(table) = self.tables.get(&id.0)
-                && running < MAX_MINOR
+                && running < MAX_MINOR.min(cx.settings.max_batch)
                 && tablet.paused_until <= cx.ticks
             {
                 let sources = vec![Source::of_memtable(frozen.clone())];

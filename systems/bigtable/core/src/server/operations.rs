@@ -67,7 +67,7 @@ impl Attempt<'_> {
             Request::DropRowRange { prefix, .. } => {
                 let rows =
                     ByteRange { start: self.pending.from.clone(), ..ByteRange::prefix(prefix) };
-                let resume = self.server.drop_rows(table, &rows)?;
+                let resume = self.server.drop_rows(table, &rows, cx)?;
                 Ok(Response::Page(Page { resume, ..Page::default() }))
             }
             _ => {
@@ -181,6 +181,7 @@ impl Attempt<'_> {
             is_reversed,
             read_ahead,
             block_bytes: cx.settings.block_bytes,
+            max_batch: cx.settings.max_batch,
             seeks: 0,
             missing: Vec::new(),
             seen: 0,
@@ -236,7 +237,12 @@ impl Server {
     }
 
     /// Deletes the part of a range that is in its first tablet. Returns where the rest begins.
-    fn drop_rows(&mut self, table: TableId, rows: &ByteRange) -> Result<Option<Bytes>, Error> {
+    fn drop_rows(
+        &mut self,
+        table: TableId,
+        rows: &ByteRange,
+        cx: &Context<'_>,
+    ) -> Result<Option<Bytes>, Error> {
         let id = self.find(table, &Place::At(rows.start.clone()))?;
         let tablet = self.tablets.get_mut(&id).ok_or_else(not_here)?;
         let part = rows.intersection(&tablet.descriptor.rows);
@@ -245,7 +251,8 @@ impl Server {
         self.log.append(&[Item::Drop(table, &part.start, part.end.as_deref().unwrap_or_default())]);
         // The compactions that follow free the space of a tablet that is dropped as a whole.
         tablet.wants_minor |= part == tablet.descriptor.rows;
-        tablet.wants_minor |= tablet.memtable.dropped.len() >= MAX_DROPPED_IN_MEMORY;
+        let max_dropped = MAX_DROPPED_IN_MEMORY.min(cx.settings.max_batch);
+        tablet.wants_minor |= tablet.memtable.dropped.len() >= max_dropped;
         tablet.measured_rows.clear();
         let before = tablet.memtable.bytes;
         tablet.memtable.drop_rows(part, self.log.end());

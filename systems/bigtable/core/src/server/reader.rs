@@ -54,6 +54,8 @@ pub struct Reader<'a> {
     pub read_ahead: u64,
     /// The size of a block before compression.
     pub block_bytes: u64,
+    /// A copy of [`Settings::max_batch`](crate::Settings::max_batch).
+    pub max_batch: usize,
     /// The parts of wide rows that it has sought in SSTables.
     pub seeks: u64,
     /// Lists of adjacent blocks to read. The attempt needs the first block of each.

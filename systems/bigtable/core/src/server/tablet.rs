@@ -147,19 +147,19 @@ impl Tablet {
 
     /// Returns whether `DropRowRange` has deleted whole files with a quarter of its bytes, or so
     /// many ranges that they slow its reads.
-    fn has_dropped_much(&self) -> bool {
+    fn has_dropped_much(&self, max_dropped: usize) -> bool {
         let runs = &self.descriptor.runs;
         let dropped = runs
             .iter()
             .enumerate()
             .flat_map(|(index, run)| run.dropped.iter().map(move |range| (&runs[..index], range)));
-        let freed = dropped.clone().take(MAX_DROPPED).flat_map(|(older, range)| {
+        let freed = dropped.clone().take(max_dropped).flat_map(|(older, range)| {
             let files = older.iter().flat_map(|run| &run.files);
             files.filter(|file| file.rows.intersection(range) == file.rows).map(|file| file.share)
         });
         match dropped.count() {
             0 => false,
-            count => count > MAX_DROPPED || 4 * freed.sum::<u64>() >= self.descriptor.bytes(),
+            count => count > max_dropped || 4 * freed.sum::<u64>() >= self.descriptor.bytes(),
         }
     }
 
@@ -169,7 +169,7 @@ impl Tablet {
     pub fn runs_to_merge(&self, cx: &Context<'_>) -> Option<Range<usize>> {
         let (runs, width) = (&self.descriptor.runs, cx.settings.merge_width.max(2));
         let is_asked = self.wants_major && !self.wants_minor && self.frozen.is_none();
-        let has_dropped = self.has_dropped_much();
+        let has_dropped = self.has_dropped_much(MAX_DROPPED.min(cx.settings.max_batch));
         if !runs.is_empty() && (is_asked || has_dropped || self.major_at <= cx.now) {
             return Some(0..runs.len());
         }

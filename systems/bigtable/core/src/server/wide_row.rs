@@ -80,7 +80,8 @@ pub fn select(
     }
     pieces.truncate(outlines.len());
     let Some(mut selection) = selection else { return Ok(None) };
-    if !selection.is_selective() || outlines.iter().any(|it| it.edits > MAX_WHOLE_EDITS) {
+    let max_edits = MAX_WHOLE_EDITS.min(reader.max_batch);
+    if !selection.is_selective() || outlines.iter().any(|it| it.edits > max_edits) {
         return Ok(None);
     }
     for (name, family) in schema.families() {
