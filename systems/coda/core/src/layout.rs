@@ -123,8 +123,15 @@ impl Recipe {
         spans::ranges(self.spans.stored_from(size_of(&self.layers) - own))
     }
 
-    /// Returns the recipe after an edit. Layers of up to `small` bytes are always taken in.
-    pub(crate) fn edit(&self, piece: Piece, edit: &PieceEdit, small: u32) -> Recipe {
+    /// Returns the recipe after an edit. Layers of up to `small` bytes are always taken in, and
+    /// others while the piece has more than `max_spans` spans.
+    pub(crate) fn edit(
+        &self,
+        piece: Piece,
+        edit: &PieceEdit,
+        small: u32,
+        max_spans: usize,
+    ) -> Recipe {
         let mut layers = self.layers.clone();
         let mut kept =
             Spans::from_iter(edit.kept.iter().flat_map(|it| self.spans.within(it.clone())));
@@ -133,7 +140,7 @@ impl Recipe {
             let below = size_of(&layers) - u64::from(top.size);
             let is_used = kept.stored_from(below).next().is_some();
             let is_small = own.count() > 0 && top.size <= small.max(2 * own.size());
-            if is_used && !is_small && kept.count() + own.count() <= 2 * MAX_SPANS {
+            if is_used && !is_small && kept.count() + own.count() <= max_spans {
                 break;
             }
             own = own.iter().chain(kept.stored_from(below)).collect();

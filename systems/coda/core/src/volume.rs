@@ -68,6 +68,8 @@ pub struct Policy {
     /// The bytes up to which the next write of a piece sends its last layer again. That saves
     /// readers a request to GFS for each smaller power of two.
     pub small_layer: u32,
+    /// A further cap on the items of every command, reply and part; at least 1.
+    pub max_batch: usize,
     /// The deliberate bug, if any.
     pub mutant: Option<Mutant>,
 }
@@ -122,6 +124,13 @@ struct Client {
     open: Option<(TransactionId, u32)>,
 }
 
+impl Policy {
+    /// Returns the number of items in a batch that usually has this many.
+    pub(crate) fn batch(self, usual: usize) -> usize {
+        usual.min(self.max_batch)
+    }
+}
+
 impl Default for Policy {
     /// Returns ten minutes of grace, which outlast any request to GFS, and a week of retention.
     fn default() -> Policy {
@@ -130,6 +139,7 @@ impl Default for Policy {
             retention: 7 * 86_400_000,
             page_bytes: PART_BYTES,
             small_layer: 16 << 10,
+            max_batch: usize::MAX,
             mutant: None,
         }
     }
@@ -285,7 +295,7 @@ impl Volume {
         let mutant = self.policy.mutant;
         let outcome = merge(&mut names, client, changes.into_iter(), &mut counters, rules, mutant);
         if !outcome.uncompared.is_empty() {
-            let pairs = outcome.uncompared.into_iter().take(COMPARED_AT_ONCE);
+            let pairs = outcome.uncompared.into_iter().take(self.policy.batch(COMPARED_AT_ONCE));
             return Ok(Reply::Compare(pairs.collect()));
         }
         self.names = names;
@@ -378,7 +388,7 @@ impl Volume {
 
     fn expire(&mut self, time: u64) {
         self.end_leases(time);
-        for _ in 0..CLEANED_AT_ONCE {
+        for _ in 0..self.policy.batch(CLEANED_AT_ONCE) {
             if let Some((_, version, id)) = self.oldest_removal().filter(|it| it.0 <= time) {
                 let blob = self.take_tombstone(id).and_then(|it| it.contents.blob());
                 blob.into_iter().for_each(|blob| self.discard(blob, time));

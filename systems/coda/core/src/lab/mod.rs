@@ -84,7 +84,8 @@ pub fn check_merge(
 /// Returns the first violation.
 #[doc(hidden)] // Only tests use it.
 pub fn check_side_runs(seed: u64) -> Result<(), String> {
-    sparse_files::check(seed, None)
+    let max_batch = [usize::MAX, 1, 2, 3][seed as usize % 4];
+    sparse_files::check(seed, max_batch, None)
         .and_then(|()| counters::check(seed, None))
         .map_err(|it| it.to_string())
 }
@@ -129,6 +130,8 @@ parameters! {
         /// The kind of requests that random runs make most.
         focus: Focus = Focus::Everything =>
             [Focus::Directories, Focus::Handles, Focus::Hoard, Focus::Twins, Focus::Trees],
+        /// A cap on the items of every command, reply and part, and on the spans of a piece.
+        max_batch: usize = usize::MAX => [1, 2, 3],
     }
 }
 
@@ -166,14 +169,22 @@ impl Exhibit for Node {
 
     /// Returns a node of a volume with the folders d and e, and the file f in every cache.
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { cache, part, retention, grace, slack, tick, small, .. } = lab.own.clone();
+        let Tuning { cache, part, retention, grace, slack, tick, small, max_batch, .. } =
+            lab.own.clone();
         let mutant = lab.mutant;
-        let mut server =
-            Server::new(Policy { grace, retention, page_bytes: part, small_layer: small, mutant });
+        let mut server = Server::new(Policy {
+            grace,
+            retention,
+            page_bytes: part,
+            small_layer: small,
+            max_batch,
+            mutant,
+        });
         let settings = Settings {
             part_bytes: part,
             journal_slack: slack,
             small_bytes: small.into(),
+            max_batch,
             mutant,
             ..Settings::new(cache)
         };
@@ -197,6 +208,13 @@ impl Exhibit for Node {
             }
         }
         Node::Server(server.into())
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// Every node must return in the end, because only its disk has its log.

@@ -72,7 +72,9 @@ impl Process for Node {
                 }
             }
             (Node::Server(server), Request::SparseFile(seed)) => {
-                if let Err(why) = sparse_files::check(*seed, server.policy.mutant) {
+                if let Err(why) =
+                    sparse_files::check(*seed, server.policy.max_batch, server.policy.mutant)
+                {
                     server.violation.get_or_insert(format!("A sparse file fails: {why}."));
                 }
             }

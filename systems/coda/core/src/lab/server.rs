@@ -90,7 +90,7 @@ impl Server {
             outbox: Vec::new(),
             delayed: VecDeque::new(),
             watches: BTreeMap::new(),
-            server: server::Server::new(Paths::new(FOLDER)),
+            server: served(policy),
             callbacks: Callbacks::default(),
             disturbance: None,
             late: None,
@@ -361,4 +361,11 @@ fn read(volume: &Volume, files: &FileSystem, blob: Blob) -> Option<Bytes> {
 /// Returns the piece of a simulated file, which has only one.
 fn only_piece(blob: Blob) -> Piece {
     Piece { blob, index: 0 }
+}
+
+/// Returns the served part of a server whose volume has this policy.
+pub fn served(policy: Policy) -> server::Server {
+    let mut server = server::Server::new(Paths::new(FOLDER));
+    server.max_batch = policy.max_batch;
+    server
 }

@@ -5,11 +5,11 @@ use gfs_model::FileSystem;
 use model::Random;
 use replica::{Machine, Operation};
 
-use super::server::FOLDER;
+use super::server::{FOLDER, served};
 use super::{VOLUME, storage};
 use crate::interface::{Command, Founding};
 use crate::object::{Access, Blob};
-use crate::server::{self, Job, Outcome, Paths, Request, Response, Server};
+use crate::server::{self, Job, Outcome, Request, Response, Server};
 use crate::venus::{Error, Fetch, Goal, Settings, Step};
 use crate::version::Id;
 use crate::volume::Policy;
@@ -44,7 +44,7 @@ impl Site {
             files: FileSystem::default(),
             random: Random::new(seed),
             time: 0,
-            server: Server::new(Paths::new(FOLDER)),
+            server: served(policy),
             sent: Vec::new(),
         }
     }

@@ -48,14 +48,16 @@ struct Run {
 }
 
 /// Runs the clients with the calls and faults that a seed chooses.
-pub fn check(seed: u64, mutant: Option<Mutant>) -> Result<(), Error> {
-    let mut site = Site::new(Policy { small_layer: 0, mutant, ..Policy::default() }, seed);
+pub fn check(seed: u64, max_batch: usize, mutant: Option<Mutant>) -> Result<(), Error> {
+    let mut site =
+        Site::new(Policy { small_layer: 0, max_batch, mutant, ..Policy::default() }, seed);
     let mut machines = Vec::new();
     for _ in 0..2 {
         let limit = [16, 24, 1000][site.random.below(3) as usize];
         let journal_slack = site.random.below(2) << 20;
         let window = 8 * MARGIN;
-        let settings = Settings { small_bytes: 0, window, journal_slack, ..Settings::new(limit) };
+        let settings =
+            Settings { small_bytes: 0, window, journal_slack, max_batch, ..Settings::new(limit) };
         let client = site.mount(settings)?;
         machines.push(Machine {
             client,

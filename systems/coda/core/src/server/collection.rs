@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use replica::Operation;
 
-use super::{Failure, FileCall, Outcome, Paths, Response, Step};
+use super::{Failure, FileCall, Outcome, Response, Server, Step};
 use crate::interface::{Command, Query, Reply};
 use crate::object::{Blob, Piece};
 
@@ -37,7 +37,8 @@ impl Collection {
         (Collection::Listing, Step::Volume(Operation::LocalRead(Query::Garbage)))
     }
 
-    pub fn resume(&mut self, paths: &Paths, result: Result<Outcome, Failure>) -> Step {
+    pub fn resume(&mut self, server: &Server, result: Result<Outcome, Failure>) -> Step {
+        let paths = &server.paths;
         match (&mut *self, result) {
             (Collection::Listing, Ok(Outcome::Reply(Reply::Garbage(volume, all)))) => {
                 let Some(&(last, _)) = all.last() else { return done() };
@@ -49,7 +50,7 @@ impl Collection {
                     index: 0,
                     layers: Vec::new(),
                 });
-                self.resume(paths, Ok(Outcome::Done))
+                self.resume(server, Ok(Outcome::Done))
             }
             (
                 Collection::Listing,
@@ -57,7 +58,7 @@ impl Collection {
             ) => {
                 let blobs = blobs.into();
                 *self = Collection::Deleting(Batch { volume, last, blobs, index: 0, layers });
-                self.resume(paths, Ok(Outcome::Done))
+                self.resume(server, Ok(Outcome::Done))
             }
             // A replica that is not ready leaves the work to the others.
             (Collection::Listing, _) => done(),
@@ -69,7 +70,8 @@ impl Collection {
             }
             (Collection::Deleting(batch), Ok(_)) => {
                 let (volume, mut all) = (batch.volume, Vec::new());
-                for piece in core::iter::from_fn(|| batch.next_piece()).take(PIECES_AT_ONCE) {
+                let at_once = PIECES_AT_ONCE.min(server.max_batch);
+                for piece in core::iter::from_fn(|| batch.next_piece()).take(at_once) {
                     all.push(paths.piece(volume, piece));
                     all.push(paths.retries(volume, piece));
                 }

@@ -41,6 +41,8 @@ pub struct Server {
     paths: Paths,
     /// Whether this server has made sure that the folder in GFS is private.
     is_protected: bool,
+    /// A further cap on the pieces that one step deletes. Only simulations set one.
+    pub(crate) max_batch: usize,
 }
 
 /// A request or a collection that waits for the result of a step.
@@ -68,7 +70,7 @@ enum State {
 impl Server {
     /// Creates a server that keeps contents at these paths.
     pub fn new(paths: Paths) -> Server {
-        Server { paths, is_protected: false }
+        Server { paths, is_protected: false, max_batch: usize::MAX }
     }
 
     /// Begins the next request of a connection, as [`Server::begin`] does. It refuses a backup
@@ -139,7 +141,7 @@ impl Server {
         let response = match (&mut job.0, result) {
             (State::Uploading(upload), result) => return upload.resume(self, result),
             (State::Collecting(collection), result) => {
-                return collection.resume(&self.paths, result);
+                return collection.resume(self, result);
             }
             (_, Err(failure)) => return Step::Respond(Err(failure.why)),
             // A server that is cut off from the others fails here, and its client moves on.

@@ -39,12 +39,13 @@ impl<F: Files> Venus<F> {
     fn tidy(&mut self, block: &mut Block, filling: &Filling<'_>) -> Result<(), Error> {
         let live = u64::from(block.spans.size());
         let dead = self.cache.file_size(block.file) - live;
-        let is_fragmented = block.spans.count() >= MAX_SPANS;
+        let max_spans = MAX_SPANS.min(self.settings.max_batch);
+        let is_fragmented = block.spans.count() >= max_spans;
         if !is_fragmented && 2 * dead <= live + filling.bytes.len() as u64 {
             return Ok(());
         }
         let mut spans = packed(block.spans.iter());
-        if spans.count() >= MAX_SPANS / 2 {
+        if spans.count() >= max_spans.div_ceil(2) {
             let (start, end) =
                 spans.iter().fold((u32::MAX, 0), |it, span| (it.0.min(span.start), span.end));
             spans = Spans::from_iter([Span::new(start..end, 0, filling.write)]);

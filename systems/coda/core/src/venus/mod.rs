@@ -117,6 +117,9 @@ pub struct Settings {
     /// The bytes by which streamed files may exceed the limit: two pieces for one write, with their
     /// dead bytes, and the copy of one.
     pub window: u64,
+    /// A further cap on the pieces of a request and on the spans of a piece; at least 1. Only
+    /// simulations set one.
+    pub max_batch: usize,
     /// The deliberate bug, if any.
     pub mutant: Option<Mutant>,
 }
@@ -141,6 +144,7 @@ impl Settings {
             journal_slack: 16 << 20,
             small_bytes: 64 << 10,
             window: 4 * PIECE_BYTES,
+            max_batch: usize::MAX,
             mutant: None,
         }
     }

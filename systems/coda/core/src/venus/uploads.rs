@@ -31,6 +31,8 @@ pub struct Uploads {
     /// The next piece of that blob, and whether its origin is gone.
     next: u32,
     pub is_origin_gone: bool,
+    /// The number of pieces that one derivation describes.
+    max_edits: usize,
     /// The ranges of the pieces that are uploaded as layers.
     layers: BTreeMap<Piece, Vec<Range<u32>>>,
     /// The pieces and layers that GFS may lack.
@@ -41,7 +43,7 @@ impl Uploads {
     /// Notes the ranges that the volume wants of the blob in progress.
     pub fn note_derived(&mut self, pieces: Vec<(u32, Vec<Range<u32>>)>) {
         let Some(&blob) = self.underived.last() else { return };
-        if let Some((last, _)) = pieces.get(MAX_EDITS - 1) {
+        if let Some((last, _)) = pieces.get(self.max_edits - 1) {
             self.next = last + 1;
         } else {
             self.underived.pop();
@@ -125,15 +127,17 @@ impl<F: Files> Venus<F> {
         let uploads = self.progress.uploads.as_ref()?;
         if let Some(blob) = uploads.underived.last() {
             let stored = &self.cache.entries[&blob.id].stored;
-            let derivation = derivation(stored, uploads.next, uploads.is_origin_gone);
+            let derivation = derivation(stored, uploads);
             return Some(Step::Call(Operation::Update(Command::Derive(id, derivation))));
         }
-        let pieces = Vec::from_iter(uploads.pending.iter().copied().take(UPLOADS_AT_ONCE));
+        let at_once = UPLOADS_AT_ONCE.min(self.settings.max_batch);
+        let pieces = Vec::from_iter(uploads.pending.iter().copied().take(at_once));
         if pieces.is_empty() { None } else { Some(Step::Upload(id, pieces)) }
     }
 
     fn list_uploads(&self) -> Uploads {
-        let mut uploads = Uploads::default();
+        let max_edits = MAX_EDITS.min(self.settings.max_batch);
+        let mut uploads = Uploads { max_edits, ..Uploads::default() };
         let changes = self.state.sealed.iter().flat_map(|it| it.changes());
         for blob in changes.filter_map(Change::new_blob) {
             // A layout tells nothing more about a new blob of one piece without holes.
@@ -157,9 +161,9 @@ impl<F: Files> Venus<F> {
     }
 }
 
-/// Describes the changed pieces of a blob from an index on.
-fn derivation(stored: &Stored, from: u32, is_origin_gone: bool) -> Derivation {
-    let delta = if is_origin_gone { None } else { stored.delta };
+/// Describes the next changed pieces of the blob in progress.
+fn derivation(stored: &Stored, uploads: &Uploads) -> Derivation {
+    let delta = if uploads.is_origin_gone { None } else { stored.delta };
     let since = delta.map_or(0, |delta| delta.since);
     let describe = |(index, block): (u32, &Block)| {
         let kept = spans::ranges(block.spans.iter().filter(|span| span.write < since));
@@ -169,10 +173,10 @@ fn derivation(stored: &Stored, from: u32, is_origin_gone: bool) -> Derivation {
         }
         PieceEdit { index, sum: block.sum, kept, written }
     };
-    let changed = stored.blocks.from(from).filter(|(_, block)| block.write >= since);
+    let changed = stored.blocks.from(uploads.next).filter(|(_, block)| block.write >= since);
     Derivation {
         blob: stored.blob,
         origin: delta.map(|delta| delta.origin),
-        edits: changed.take(MAX_EDITS).map(describe).collect(),
+        edits: changed.take(uploads.max_edits).map(describe).collect(),
     }
 }

@@ -18,7 +18,7 @@ impl Volume {
     }
 
     pub(super) fn discard_layers(&mut self, blob: Blob, indexes: &[u32], time: u64) {
-        for scope in indexes.chunks(CLEANED_AT_ONCE) {
+        for scope in indexes.chunks(self.policy.batch(CLEANED_AT_ONCE)) {
             self.discard(blob, time);
             self.names.rows.put(&key(Table::Scopes, self.header.garbage), &scope);
         }
@@ -43,7 +43,8 @@ impl Volume {
 
     pub(super) fn note_collected(&mut self, number: u64) {
         let Header { collected, released, .. } = self.header;
-        for number in (collected + 1..=number.min(released)).take(CLEANED_AT_ONCE) {
+        let at_once = self.policy.batch(CLEANED_AT_ONCE);
+        for number in (collected + 1..=number.min(released)).take(at_once) {
             self.rows().remove(&key(Table::Garbage, number));
             self.rows().remove(&key(Table::Scopes, number));
             self.header.collected = number;
@@ -52,7 +53,8 @@ impl Volume {
 
     /// Returns the next garbage that GFS may delete.
     pub(super) fn garbage(&self) -> Reply {
-        let all = self.names.rows.scan::<(u64, Blob)>(Table::Garbage, 0).take(CLEANED_AT_ONCE);
+        let at_once = self.policy.batch(CLEANED_AT_ONCE);
+        let all = self.names.rows.scan::<(u64, Blob)>(Table::Garbage, 0).take(at_once);
         let mut blobs = Vec::new();
         let mut layers = Vec::new();
         let mut last_scope = None;
@@ -63,7 +65,7 @@ impl Volume {
             };
             layers.extend(scope.into_iter().map(|index| Piece { blob, index }));
             last_scope = Some(number);
-            if layers.len() >= CLEANED_AT_ONCE {
+            if layers.len() >= at_once {
                 break;
             }
         }

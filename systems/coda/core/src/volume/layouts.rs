@@ -15,7 +15,7 @@ use crate::merge::Tombstone;
 use crate::mutant::Mutant;
 use crate::object::{Blob, Piece};
 use crate::rows::{Table, key};
-use crate::spans::{Span, Spans};
+use crate::spans::{MAX_SPANS, Span, Spans};
 use crate::transaction::{Identity, TransactionId};
 use crate::version::Id;
 
@@ -126,7 +126,8 @@ impl Volume {
             };
             Summary { index, writer, sum: recipe.sum, bytes: recipe.spans.size() }
         };
-        let summaries = all.by_ref().take(SUMMARIES_AT_ONCE).map(summarize).collect();
+        let at_once = self.policy.batch(SUMMARIES_AT_ONCE);
+        let summaries = all.by_ref().take(at_once).map(summarize).collect();
         Reply::Layout(summaries, all.next().map(|(_, index)| index))
     }
 
@@ -173,7 +174,8 @@ impl Volume {
             return inherited;
         }
         let piece = Piece { blob: layout.blob, index };
-        let recipe = inherited.edit(piece, edit, self.policy.small_layer);
+        let max_spans = self.policy.batch(2 * MAX_SPANS);
+        let recipe = inherited.edit(piece, edit, self.policy.small_layer, max_spans);
         layout.pieces.erase(index..index + 1);
         if !recipe.layers.is_empty() {
             lower_writers(&recipe, own).for_each(|writer| self.add_user(writer, index));

@@ -120,7 +120,7 @@ impl Machine for Volume {
     fn part(&self, from: &Bytes) -> (Part, Option<Bytes>) {
         let (mut part, mut size) = (Part { header: self.header.clone(), rows: Vec::new() }, 0);
         for (key, value) in self.names.rows.from(from) {
-            if size >= PART_BYTES {
+            if size >= PART_BYTES || part.rows.len() >= self.policy.max_batch {
                 return (part, Some(Bytes::copy_from_slice(key)));
             }
             size += key.len() + value.len();

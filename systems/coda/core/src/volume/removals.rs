@@ -23,7 +23,7 @@ impl Volume {
         let (mut found, mut size) = (Vec::new(), 0);
         let all = self.names.rows.scan::<(u64, Object)>(Table::Trash, from.0);
         for (count, (id, (version, object))) in all.enumerate() {
-            if count >= SEARCHED_AT_ONCE || size >= PART_BYTES {
+            if count >= self.policy.batch(SEARCHED_AT_ONCE) || size >= PART_BYTES {
                 return Reply::Removed(found, Some(Id(id)));
             }
             let Some(path) = self.former_path(&object) else { continue };
