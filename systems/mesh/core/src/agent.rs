@@ -42,7 +42,7 @@ pub struct Settings {
 pub struct Agent {
     mutant: Option<Mutant>,
     gossip: Gossip,
-    registry: Registry,
+    pub(crate) registry: Registry,
     /// The instances of the files, until the agent has read its registrations back.
     files: Option<Vec<Instance>>,
     /// Whether its copy has ever had the whole catalogue.

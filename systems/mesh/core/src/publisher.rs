@@ -22,7 +22,7 @@ use crate::interface::{Mutant, Output, Reply, StoreRequest, Timer};
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The maximum number of instances in a write. The store allows 128 operations in a transaction.
-const MAX_CHANGES: usize = 100;
+pub(crate) const MAX_CHANGES: usize = 100;
 
 /// The size at which a write is full, in bytes. With one more instance of 64 KiB, and escapes of
 /// six bytes for each, it stays below the store's limit of 1.5 MiB.
@@ -39,6 +39,8 @@ type Pending = BTreeMap<String, Vec<(u64, Reply)>>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Publisher {
     mutant: Option<Mutant>,
+    /// The maximum number of instances in a write. Only simulations change it.
+    pub max_changes: usize,
     /// The revision of the guard, unless a claim is needed.
     guard: Option<u64>,
     /// The revision of the last request that has succeeded.
@@ -66,7 +68,7 @@ enum Departure {
 
 impl Publisher {
     pub fn new(mutant: Option<Mutant>) -> Publisher {
-        Publisher { mutant, ..Publisher::default() }
+        Publisher { mutant, max_changes: MAX_CHANGES, ..Publisher::default() }
     }
 
     /// Notes that the store lacks the last change of an instance.
@@ -129,7 +131,7 @@ impl Publisher {
             return out.indicate(Output::Store(StoreRequest::Claim));
         };
         let (mut batch, mut changes, mut bytes) = (Pending::new(), Vec::new(), 0);
-        while changes.len() < MAX_CHANGES && bytes < FULL_BYTES {
+        while changes.len() < self.max_changes && bytes < FULL_BYTES {
             let id = if let Some((id, waiting)) = self.changed.pop_first() {
                 self.outdated.remove(&id);
                 batch.insert(id.clone(), waiting);

@@ -18,6 +18,7 @@ use super::jobs::Edit;
 use super::monitor::Guarantees;
 use super::store::{NODES, Store};
 use super::{Node, STORE, checks, costs};
+use crate::publisher::MAX_CHANGES;
 
 parameters! {
     /// The requests of an exploration. They all go to n1, and name one instance.
@@ -36,6 +37,8 @@ parameters! {
         follow: bool = true,
         /// How many in a hundred random commands are for instances with TTL checks.
         edits: u64 = 50 => [0, 100],
+        /// The maximum number of instances in one write to the store.
+        max_batch: usize = MAX_CHANGES => [1, 2],
     }
 }
 
@@ -136,8 +139,19 @@ impl Exhibit for Node {
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         match node {
             STORE => Node::Store(Store::default()),
-            _ => Node::Agent(Computer::new(node, lab.nodes, lab.own.follow, lab.mutant).into()),
+            _ => {
+                let mut computer = Computer::new(node, lab.nodes, lab.own.follow, lab.mutant);
+                computer.agent.registry.publisher.max_changes = lab.own.max_batch;
+                Node::Agent(computer.into())
+            }
         }
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// One node may stay down, so that one of the two seeds of each agent is up.

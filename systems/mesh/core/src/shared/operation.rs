@@ -118,6 +118,8 @@ named! {
 pub struct Operation {
     request: Request,
     mutant: Option<Mutant>,
+    /// The entries of a session that one commit releases.
+    batch: usize,
     selects: BTreeSet<Select>,
     /// The revision of the last read or commit.
     revision: u64,
@@ -150,9 +152,19 @@ enum Decision {
 impl Operation {
     /// Begins a request. Even a blind write reads first, and so finds a node that answers.
     pub fn begin(request: Request, mutant: Option<Mutant>) -> (Operation, Step) {
+        Operation::begin_with(request, usize::MAX, mutant)
+    }
+
+    /// Begins a request whose commits each release at most `max_batch` entries of a session.
+    pub(crate) fn begin_with(
+        request: Request,
+        max_batch: usize,
+        mutant: Option<Mutant>,
+    ) -> (Operation, Step) {
         let mut operation = Operation {
             request,
             mutant,
+            batch: sessions::BATCH.min(max_batch),
             selects: BTreeSet::new(),
             revision: 0,
             elapsed: BTreeSet::new(),
@@ -310,7 +322,7 @@ impl Operation {
 
     fn end(&self, draft: &mut Draft, id: &str) -> Decision {
         let lease = sessions::get(draft, id).and_then(|(_, session)| session.lease);
-        if !sessions::end(draft, id, self.mutant != Some(Mutant::NoLockDelay)) {
+        if !sessions::end(draft, id, self.mutant != Some(Mutant::NoLockDelay), self.batch) {
             return Decision::Repeat(Duration::ZERO);
         }
         lease.map_or(Decision::Reply(Reply::Done), Decision::Revoke)

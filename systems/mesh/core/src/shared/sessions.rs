@@ -20,7 +20,7 @@ pub const LIVENESS: &str = "serfHealth";
 const MAX_DELAY: Duration = Duration::from_secs(60);
 
 /// The entries that one commit releases.
-const BATCH: usize = 40;
+pub(super) const BATCH: usize = 40;
 
 /// The bytes after which such a commit is full. With one more value of 512 KiB, it stays below the
 /// store's limit of 1.5 MiB.
@@ -87,10 +87,10 @@ pub(super) fn get(draft: &mut Draft, id: &str) -> Option<(u64, Session)> {
     Some((row.revision, *session))
 }
 
-/// Ends a session, and releases some of its entries. Returns whether none is left.
-pub(super) fn end(draft: &mut Draft, id: &str, has_delay: bool) -> bool {
+/// Ends a session, and releases up to `batch` of its entries. Returns whether none is left.
+pub(super) fn end(draft: &mut Draft, id: &str, has_delay: bool, batch: usize) -> bool {
     let span = Key::Held { session: id, entry: "" }.tree();
-    let held = draft.scan(Select { span, limit: Some(BATCH), has_values: false });
+    let held = draft.scan(Select { span, limit: Some(batch), has_values: false });
     let Some((_, session)) = get(draft, id) else { return true };
     draft.delete(Key::Alive(id).alone());
     let mut bytes = 0;
@@ -113,7 +113,7 @@ pub(super) fn end(draft: &mut Draft, id: &str, has_delay: bool) -> bool {
             keys::put(draft, key, Some(entry), released);
         }
     }
-    let is_complete = held.len() < BATCH;
+    let is_complete = held.len() < batch;
     if is_complete {
         draft.delete(Key::Session(id).alone());
     }

@@ -5,7 +5,7 @@ use std::prelude::rust_2024::*;
 use std::time::Duration;
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned, Standalone};
+use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, parameters};
 use model::{Event, Mark, Moment, NodeId, Protocol, Random};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
@@ -83,9 +83,17 @@ impl Protocol for Node {
     }
 }
 
+parameters! {
+    /// The limits of the agents.
+    pub struct Limits {
+        /// A cap on the keys of an ended session that one commit releases.
+        max_batch: usize = usize::MAX => [1, 2],
+    }
+}
+
 impl Exhibit for Node {
     type Family = Standalone<Guarantees>;
-    type Parameters = ();
+    type Parameters = Limits;
 
     const CARD: Card = Card {
         name: "mesh-locks",
@@ -108,8 +116,17 @@ impl Exhibit for Node {
     fn process(lab: &Lab<Self>, node: NodeId) -> Node {
         match node {
             STORE => Node::Store(Box::default()),
-            _ => Node::Agent(Box::new(Machine::new(node, lab.nodes, lab.mutant))),
+            _ => {
+                Node::Agent(Box::new(Machine::new(node, lab.nodes, lab.own.max_batch, lab.mutant)))
+            }
         }
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// One node may stay down, so that one of the two seeds of each agent is up.

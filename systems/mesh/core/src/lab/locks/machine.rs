@@ -32,6 +32,7 @@ pub(super) struct Machine {
     pub starts: u32,
     /// The sessions that the agent has known when their check failed.
     pub doomed: BTreeSet<String>,
+    max_batch: usize,
     mutant: Option<Mutant>,
     isolation: Option<Isolation>,
     /// The operations in progress, by the count of their current call.
@@ -53,13 +54,14 @@ struct Task {
 }
 
 impl Machine {
-    pub fn new(me: NodeId, nodes: usize, mutant: Option<Mutant>) -> Machine {
+    pub fn new(me: NodeId, nodes: usize, max_batch: usize, mutant: Option<Mutant>) -> Machine {
         let mut agent = Agent::new(settings(me, nodes), None);
         agent.reaper.mutant = mutant;
         Machine {
             agent,
             starts: 0,
             doomed: BTreeSet::new(),
+            max_batch,
             mutant,
             isolation: None,
             tasks: BTreeMap::new(),
@@ -180,7 +182,7 @@ impl Machine {
         if chore.is_some() && self.tasks.values().any(|task| task.chore == chore) {
             return;
         }
-        let (operation, step) = Operation::begin(request, self.mutant);
+        let (operation, step) = Operation::begin_with(request, self.max_batch, self.mutant);
         self.take_step(Task { operation, origin, chore, paused: None }, step, out);
     }
 
