@@ -10,10 +10,6 @@ use crate::storage::Storage;
 use crate::vector::{Summary, VersionVector, extend_order};
 use crate::write::{Action, ReplicaId, Write, WriteId};
 
-/// The commits between two landmarks. Without them, each batch of a long transfer would read the
-/// digests of all later commits.
-const LANDMARK_INTERVAL: u64 = 256;
-
 impl<S: Storage> Replica<S> {
     /// Returns whether a summary has writes or commits that another copy of this replica has made.
     /// Its owner would refuse every further write of this copy.
@@ -111,7 +107,7 @@ impl<S: Storage> Replica<S> {
                 return Ok(None);
             };
             order = extend_order(order, digest);
-            if number.is_multiple_of(LANDMARK_INTERVAL) && number + LANDMARK_INTERVAL <= end {
+            if number.is_multiple_of(S::LANDMARK_INTERVAL) && number + S::LANDMARK_INTERVAL <= end {
                 passed.push((number, order));
             }
         }

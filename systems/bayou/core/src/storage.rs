@@ -78,6 +78,10 @@ pub trait Storage {
     /// A failure of this replica alone.
     type Error;
 
+    /// The commits between two landmarks, at which a replica remembers the digest of its order.
+    /// Without them, each batch of a long transfer would read the digests of all later commits.
+    const LANDMARK_INTERVAL: u64 = 256;
+
     /// Changes the state and the log, atomically and durably.
     fn save(
         &mut self,

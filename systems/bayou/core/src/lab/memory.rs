@@ -93,6 +93,9 @@ impl Storage for Memory {
     type Image = Database;
     type Error = String;
 
+    /// A run has a few dozen commits.
+    const LANDMARK_INTERVAL: u64 = 2;
+
     fn save(&mut self, state: &State, changes: Vec<Change<Meeting>>) -> Result<(), String> {
         self.begin_write()?;
         let Disk { commits, digests, tentative, staged, .. } = &mut self.disk;
