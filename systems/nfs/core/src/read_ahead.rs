@@ -11,7 +11,7 @@ use gfs_names::FileId;
 
 /// The number of readers that are followed at once. With their windows they hold 80 blocks.
 /// With blocks of 1 MiB, a gateway therefore reads at most 80 MiB ahead.
-const MAX_STREAMS: usize = 16;
+pub const MAX_STREAMS: usize = 16;
 
 /// The number of blocks ahead of a reader. A reader of GFS has as many pieces in flight.
 const WINDOW: u64 = 4;
@@ -49,8 +49,15 @@ pub struct Block {
 }
 
 impl ReadAhead {
-    /// Notes a read, and returns the block that has all of it.
-    pub fn begin(&mut self, file: FileId, offset: u64, count: u32) -> Option<Block> {
+    /// Notes a read, and returns the block that has all of it. It follows at most `max_streams`
+    /// readers.
+    pub fn begin(
+        &mut self,
+        file: FileId,
+        offset: u64,
+        count: u32,
+        max_streams: usize,
+    ) -> Option<Block> {
         let end = offset.saturating_add(count.into());
         let reach = MAX_DISPLACEMENT * u64::from(count);
         let of_file = self.0.iter().enumerate().filter(|(_, stream)| stream.file == file);
@@ -82,7 +89,7 @@ impl ReadAhead {
         }
         let oldest = stream.read.end.saturating_sub(reach);
         stream.blocks.retain(|it| it.unread > 0 && it.range.end > oldest);
-        if self.0.len() == MAX_STREAMS {
+        if self.0.len() == max_streams {
             self.0.pop_front();
         }
         self.0.push_back(stream);

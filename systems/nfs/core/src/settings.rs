@@ -42,6 +42,9 @@ pub struct Settings {
     pub manages_groups: bool,
     /// The number of nodes of GFS among which the driver's router chooses: at least 1.
     pub gfs_nodes: usize,
+    /// A further cap on each table of a gateway, such as its sessions and its held calls; at least
+    /// 1. Only simulations set one.
+    pub max_entries: usize,
 }
 
 /// The user that a call names. No gateway can check this.
@@ -79,6 +82,7 @@ impl Default for Settings {
             lease: LEASE,
             manages_groups: false,
             gfs_nodes: 1,
+            max_entries: usize::MAX,
         }
     }
 }

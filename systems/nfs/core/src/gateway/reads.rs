@@ -6,12 +6,13 @@ use bytes::Bytes;
 use gfs_names::inodes::{Operation, Reply, Request};
 
 use super::{Effect, Gateway, Mutant, Pending, Response, Task};
-use crate::read_ahead::Block;
+use crate::read_ahead::{Block, MAX_STREAMS};
 
 impl Gateway {
     pub(super) fn find_block(&mut self, request: &Request) -> Option<Block> {
         let Operation::Read(offset, count) = request.operation else { return None };
-        self.read_ahead.begin(request.file, offset, count)
+        let max_streams = MAX_STREAMS.min(self.settings.max_entries);
+        self.read_ahead.begin(request.file, offset, count, max_streams)
     }
 
     /// Continues a read. If it has a block, the reply has only the attributes.

@@ -60,7 +60,8 @@ impl Gateway {
         let end = self.now + MAX_HOLD.min(self.settings.lease / HOLDS_PER_LEASE);
         let wait = task.wait.get_or_insert(Wait { due: self.now, pause: FIRST_PAUSE, end });
         let of_client = self.held.values().filter(|other| other.id.client == task.id.client);
-        let has_room = self.held.len() < MAX_HELD && of_client.count() < MAX_HELD_PER_CLIENT;
+        let max_held = MAX_HELD.min(self.settings.max_entries);
+        let has_room = self.held.len() < max_held && of_client.count() < MAX_HELD_PER_CLIENT;
         if self.now < wait.end && has_room {
             wait.due = wait.end.min(self.now + wait.pause);
             wait.pause = MAX_HOLD.min(2 * wait.pause);

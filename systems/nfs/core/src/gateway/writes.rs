@@ -65,10 +65,11 @@ impl Gateway {
             Response::Failed => Status::Io,
         };
         self.losses += 1;
-        if self.errors.len() == MAX_ERRORS {
+        let max_errors = MAX_ERRORS.min(self.settings.max_entries);
+        if self.errors.len() == max_errors {
             self.errors.retain(|_, it| it.reporter.is_none());
         }
-        if self.errors.len() == MAX_ERRORS {
+        if self.errors.len() == max_errors {
             self.errors.pop_first();
         }
         let old = self.errors.insert((file, client), WriteError { status: error, reporter: None });

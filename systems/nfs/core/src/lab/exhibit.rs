@@ -45,6 +45,8 @@ parameters! {
         rereads: u8 = 0,
         /// The number of directories that the first client makes.
         mkdirs: u8 = 0,
+        /// A cap on the lost writes that a gateway remembers, and on the readers that it follows.
+        max_entries: usize = usize::MAX,
     }
 }
 
@@ -91,6 +93,7 @@ impl Exhibit for Node {
                     max_unstable: unstable,
                     block,
                     gfs_nodes: super::SERVERS,
+                    max_entries: lab.own.max_entries,
                     ..Settings::default()
                 };
                 Role::Stopped(settings.into(), mutant)
@@ -110,6 +113,8 @@ impl Exhibit for Node {
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
         if lab.own.cells == 0 {
             Err("cells takes a number above 0".into())
+        } else if lab.own.max_entries == 0 {
+            Err("max_entries takes a number above 0".into())
         } else if !(1..=MAX_TRANSFER).contains(&lab.own.block) {
             Err(format!("block takes a number from 1 to {MAX_TRANSFER}"))
         } else {

@@ -106,7 +106,7 @@ impl Compound {
         if let Some((session, file)) = self.session_and_file()
             && let Some(known) = cx.sessions.states_mut(session)
         {
-            if known.len() >= MAX_KNOWN_STATES {
+            if known.len() >= MAX_KNOWN_STATES.min(cx.settings.max_entries) {
                 known.clear();
             }
             *known.entry((file, state.number)).or_default() |= MAY_READ | access;

@@ -87,14 +87,18 @@ impl Sessions {
         self.0.get_mut(&session).map(|it| &mut it.states)
     }
 
-    /// Notes a renewal that was sent at a time.
-    fn note(&mut self, id: sharing::SessionId, (limits, lease): (Limits, u32), sent: Duration) {
-        if self.0.len() >= MAX_KNOWN {
-            self.0.retain(|_, session| session.due > sent);
+    /// Forgets sessions until fewer than `capacity` are left, first those that are due.
+    fn make_room(&mut self, capacity: usize, now: Duration) {
+        if self.0.len() >= capacity {
+            self.0.retain(|_, session| session.due > now);
         }
-        if self.0.len() >= MAX_KNOWN {
+        if self.0.len() >= capacity {
             self.0.pop_first();
         }
+    }
+
+    /// Notes a renewal that was sent at a time.
+    fn note(&mut self, id: sharing::SessionId, (limits, lease): (Limits, u32), sent: Duration) {
         let due = sent + Duration::from_millis(renewal_interval(lease).into());
         let new =
             Session { limits, lease, due, sequences: BTreeMap::new(), states: BTreeMap::new() };
@@ -230,6 +234,7 @@ impl Compound {
                 done(&Binding { session: it.session, channels: FORE_CHANNEL, uses_rdma: false })
             }
             (Operation::Sequence(it), &Answer::Session(limits, lease)) => {
+                cx.sessions.make_room(MAX_KNOWN.min(cx.settings.max_entries), self.arrived);
                 cx.sessions.note(it.session.into(), (limits, lease), self.arrived);
                 self.take_slot(it, cx)
             }

@@ -1,7 +1,7 @@
 //! The roles and the requests of the exhibit of locks.
 
 use exhibit::theory::Measure;
-use exhibit::{Card, Exhibit, Lab, Pinned, Standalone};
+use exhibit::{Card, Exhibit, Lab, Pinned, Standalone, parameters};
 use gfs_names::inodes::sharing::{Lock, Span};
 use model::{Moment, NodeId, Random};
 use simulator::timed::SECONDS;
@@ -15,9 +15,17 @@ use super::{Node, Role};
 use crate::lab::GFS;
 use crate::lab::exhibit::{client, gateways, node_name};
 
+parameters! {
+    /// The limits of the gateways.
+    pub struct Limits {
+        /// A cap on the sessions, stateids and held calls that a gateway remembers.
+        max_entries: usize = usize::MAX => [1, 2],
+    }
+}
+
 impl Exhibit for Node {
     type Family = Standalone<Exclusion>;
-    type Parameters = ();
+    type Parameters = Limits;
 
     const CARD: Card = Card {
         name: "nfs-locks",
@@ -37,10 +45,17 @@ impl Exhibit for Node {
         let gateways = gateways(lab.nodes);
         let role = match client(lab.nodes, me) {
             _ if me == GFS => Role::Master(Master::new(lab.mutant).into()),
-            None => Role::Gateway(Host::new(0).into()),
+            None => Role::Gateway(Host::new(0, lab.own.max_entries).into()),
             Some(index) => Role::Client(Client::new(gateways, index % gateways).into()),
         };
         Node { me, role, journal: Vec::new() }
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_entries == 0 {
+            return Err("max_entries takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// Returns a second clock, so that the one of leases is monotonic, as in the programs.

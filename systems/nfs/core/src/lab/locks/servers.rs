@@ -36,6 +36,7 @@ pub struct Master {
 pub struct Host {
     gateway: Gateway,
     boot: u64,
+    max_entries: usize,
     /// The client and the xid of each call, by its number.
     calls: BTreeMap<u64, (NodeId, u32)>,
     /// The requests without a reply, by ticket, each with the time until which it is stalled.
@@ -98,14 +99,15 @@ impl Master {
 }
 
 impl Host {
-    pub fn new(boot: u64) -> Host {
-        let settings = Settings { exports: exports(), lease: LEASE, ..Settings::default() };
+    pub fn new(boot: u64, max_entries: usize) -> Host {
+        let settings =
+            Settings { exports: exports(), lease: LEASE, max_entries, ..Settings::default() };
         let gateway = Gateway::new(settings.into(), boot, None);
-        Host { gateway, boot, calls: BTreeMap::new(), requests: BTreeMap::new() }
+        Host { gateway, boot, max_entries, calls: BTreeMap::new(), requests: BTreeMap::new() }
     }
 
     pub fn start(&mut self, boot: u64) {
-        *self = Host::new(boot);
+        *self = Host::new(boot, self.max_entries);
     }
 
     pub fn is_idle(&self) -> bool {
