@@ -217,7 +217,8 @@ impl Client {
         let mut replies = Replies::default();
         loop {
             let now = millis(UNIX_EPOCH.elapsed().unwrap_or_default());
-            let calls = match task.step(replies, Context { now, lock_ttl, lease, mutant: None })? {
+            let context = Context { now, lock_ttl, lease, max_batch: usize::MAX, mutant: None };
+            let calls = match task.step(replies, context)? {
                 Step::Calls(calls) => calls,
                 Step::Done(output) => return Ok(output),
             };

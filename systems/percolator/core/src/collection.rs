@@ -148,13 +148,14 @@ impl Collection {
             Mutation::set(COLLECTED, MARK, self.before.micros(), Bytes::new()),
         ];
         let mark = if context.has(Mutant::CollectsSilently) { &[][..] } else { &mark };
-        let (mut batches, mut columns) = (Vec::<Vec<RowMutation>>::new(), COLUMNS_PER_REQUEST);
+        let max_columns = context.batch(COLUMNS_PER_REQUEST);
+        let (mut batches, mut columns) = (Vec::<Vec<RowMutation>>::new(), max_columns);
         for row in rows {
             let garbage = garbage(row, self.before)?;
             self.collected.rows += u64::from(!garbage.is_empty());
-            for part in garbage.chunks(COLUMNS_PER_REQUEST) {
+            for part in garbage.chunks(max_columns) {
                 columns += part.len();
-                if columns > COLUMNS_PER_REQUEST {
+                if columns > max_columns {
                     batches.push(Vec::new());
                     columns = part.len();
                 }

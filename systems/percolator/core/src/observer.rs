@@ -247,7 +247,7 @@ impl Task for Registration {
                 let (snapshot, page) = (*snapshot, finish!(reading, replies, context)?);
                 let rows = page.cells.chunk_by(|a, b| a.row == b.row);
                 let entries = rows.map(|row| self.observer.notification(&row[0].row, snapshot));
-                let operations = in_requests(entries.collect(), snapshot);
+                let operations = in_requests(entries.collect(), snapshot, context);
                 self.phase = Phase::Notifying(page.rest);
                 if operations.is_empty() {
                     return self.step(Replies::default(), context);
@@ -293,13 +293,13 @@ impl Removal {
         delete_once((oracle::TABLE, &row), deletion, (COUNTERS, &column), time)
     }
 
-    fn read(&mut self, time: Timestamp, start: Bytes) -> Result<Step<()>, Error> {
+    fn read(&mut self, time: Timestamp, start: Bytes, limit: u64) -> Result<Step<()>, Error> {
         let rows = ByteRange { start, ..ByteRange::prefix(&prefix(&self.name)) };
-        let read = Read { limit: NOTIFICATIONS_PER_REQUEST as u64, ..Read::new(TABLE, rows) };
+        let read = Read { limit, ..Read::new(TABLE, rows) };
         self.enter(RemovalPhase::Reading(time), Purpose::Register.read(read))
     }
 
-    fn delete(&mut self, time: Timestamp, page: Page) -> Result<Step<()>, Error> {
+    fn delete(&mut self, time: Timestamp, page: Page, limit: u64) -> Result<Step<()>, Error> {
         let mutations = vec![
             Mutation::delete(NOTIFY, COLUMN, time.next().earlier()),
             Mutation::delete(LEASE, COLUMN, TimeRange::default()),
@@ -308,7 +308,7 @@ impl Removal {
         let entries = Vec::from_iter(page.rows.into_iter().map(entry));
         let resume = page.resume.filter(|key| key.starts_with(&prefix(&self.name)));
         if entries.is_empty() {
-            return resume.map_or(Ok(Step::Done(())), |start| self.read(time, start));
+            return resume.map_or(Ok(Step::Done(())), |start| self.read(time, start, limit));
         }
         let request = Request::MutateRows { table: TABLE.into(), entries };
         self.enter(RemovalPhase::Deleting(time, resume), Purpose::Register.send(request))
@@ -318,7 +318,8 @@ impl Removal {
 impl Task for Removal {
     type Output = ();
 
-    fn step(&mut self, mut replies: Replies, _: Context) -> Result<Step<()>, Error> {
+    fn step(&mut self, mut replies: Replies, context: Context) -> Result<Step<()>, Error> {
+        let limit = context.batch(NOTIFICATIONS_PER_REQUEST) as u64;
         match self.phase.clone() {
             RemovalPhase::Idle => self.enter(RemovalPhase::Stamping, Call::Timestamp),
             RemovalPhase::Stamping => {
@@ -340,12 +341,10 @@ impl Task for Removal {
                 let first = bigtable_rows::successor(&row);
                 self.enter(RemovalPhase::Deleting(time, Some(first)), copies)
             }
-            RemovalPhase::Reading(time) => {
-                self.delete(time, replies.page(NOTIFICATIONS_PER_REQUEST as u64)?)
-            }
+            RemovalPhase::Reading(time) => self.delete(time, replies.page(limit)?, limit),
             RemovalPhase::Deleting(time, resume) => {
                 replies.check()?;
-                resume.map_or(Ok(Step::Done(())), |start| self.read(time, start))
+                resume.map_or(Ok(Step::Done(())), |start| self.read(time, start, limit))
             }
         }
     }
@@ -361,13 +360,14 @@ pub(crate) fn notify_all<'a>(
     observers: &[Observer],
     cells: impl Iterator<Item = (&'a Name, &'a Bytes, &'a Bytes)>,
     commit: Timestamp,
+    context: Context,
 ) -> Vec<Operation> {
     let entries = cells.flat_map(|(table, row, column)| {
         let concerned =
             observers.iter().filter(move |it| it.column == column && it.table == *table);
         concerned.map(move |observer| observer.notification(row, commit))
     });
-    in_requests(entries.collect(), commit)
+    in_requests(entries.collect(), commit, context)
 }
 
 /// Returns the read of the list of observers.
@@ -405,10 +405,10 @@ fn entry_column(name: &str) -> Bytes {
     Bytes::copy_from_slice(name.as_bytes())
 }
 
-fn in_requests(entries: Vec<RowMutation>, commit: Timestamp) -> Vec<Operation> {
+fn in_requests(entries: Vec<RowMutation>, commit: Timestamp, context: Context) -> Vec<Operation> {
     let request = |part: &[RowMutation]| {
         let request = Request::MutateRows { table: TABLE.into(), entries: part.to_vec() };
         Purpose::Notify.send(request).at(commit)
     };
-    entries.chunks(NOTIFICATIONS_PER_REQUEST).map(request).collect()
+    entries.chunks(context.batch(NOTIFICATIONS_PER_REQUEST)).map(request).collect()
 }

@@ -40,6 +40,8 @@ pub struct Context {
     pub lock_ttl: u64,
     /// The milliseconds for which other workers leave a notification to this one.
     pub lease: u64,
+    /// A further cap on the rows or columns of a request, in the lab; at least 1.
+    pub max_batch: usize,
     /// The deliberate bug, in the lab.
     pub mutant: Option<Mutant>,
 }
@@ -162,6 +164,11 @@ impl<T> Step<T> {
 }
 
 impl Context {
+    /// Returns the number of items in a request that usually has this many.
+    pub(crate) fn batch(self, usual: usize) -> usize {
+        usual.min(self.max_batch)
+    }
+
     pub(crate) fn has(self, mutant: Mutant) -> bool {
         self.mutant == Some(mutant)
     }

@@ -62,7 +62,13 @@ impl Client {
         let mutant = if let Some(Mutant::Percolator(it)) = mutant { Some(it) } else { None };
         let servers = layout::tablet_servers(nodes);
         Client {
-            context: Context { now: 0, lock_ttl: tuning.ttl, lease: 0, mutant },
+            context: Context {
+                now: 0,
+                lock_ttl: tuning.ttl,
+                lease: 0,
+                max_batch: usize::MAX,
+                mutant,
+            },
             server: NodeId(servers.start),
             servers,
             has_table: false,

@@ -149,7 +149,7 @@ impl Commit {
                 let cells = self.groups.iter().flat_map(|group| {
                     group.cells.iter().map(|(column, _)| (&group.table, &group.row, column))
                 });
-                let notifications = observer::notify_all(&observers, cells, timestamp);
+                let notifications = observer::notify_all(&observers, cells, timestamp, context);
                 self.phase = Phase::Notifying(timestamp, notifications);
                 self.prepare(Replies::default(), context)
             }

@@ -158,7 +158,8 @@ impl Bigtable {
 
     /// Runs a task while nothing else happens.
     pub fn run<T: Task>(&mut self, mut task: T) -> Result<T::Output, Error> {
-        let context = Context { now: 0, lock_ttl: 0, lease: 0, mutant: None };
+        let context =
+            Context { now: 0, lock_ttl: 0, lease: 0, max_batch: usize::MAX, mutant: None };
         let mut replies = Replies::default();
         loop {
             match task.step(replies, context)? {

@@ -84,6 +84,8 @@ parameters! {
         restored: u64 = 0 => [0, 3, 40],
         /// The requests of explorations and stories.
         scenario: Scenario = Scenario::Reader,
+        /// A cap on the notifications and on the collected columns of one request.
+        max_batch: usize = usize::MAX => [1, 2],
     }
 }
 
@@ -143,6 +145,13 @@ impl Exhibit for Node {
         }
         bigtable.page_rows = Some(lab.own.page);
         Node::Bigtable(Box::new(bigtable), Box::new(Operator::new(lab.own.operated)))
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// Bigtable must return in the end, because it stands for a replicated service.

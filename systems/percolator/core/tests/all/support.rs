@@ -9,7 +9,8 @@ use percolator::tables::Creation;
 use percolator::transaction::Transaction;
 use percolator::{Address, Call, Context, Error, Operation, Replies, Step, Task, Timestamp};
 
-pub const CONTEXT: Context = Context { now: 0, lock_ttl: 3_000, lease: 0, mutant: None };
+pub const CONTEXT: Context =
+    Context { now: 0, lock_ttl: 3_000, lease: 0, max_batch: usize::MAX, mutant: None };
 
 pub fn bigtable() -> Bigtable {
     let mut bigtable = Bigtable::default();
