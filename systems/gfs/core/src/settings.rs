@@ -50,6 +50,16 @@ pub struct Settings {
     /// The free bytes below which a disk counts as full. Writes that ask for it may take half of
     /// them. The log needs the rest.
     pub reserve: u64,
+    /// A further cap on every queue and on the work in flight; at least 2. Only simulations set
+    /// one, to reach the ends of those.
+    pub max_entries: usize,
+}
+
+impl Settings {
+    /// Returns the capacity of a queue or a table that usually has this many entries.
+    pub(crate) fn capacity(&self, usual: usize) -> usize {
+        usual.min(self.max_entries)
+    }
 }
 
 impl Default for Settings {
@@ -69,6 +79,7 @@ impl Default for Settings {
             page: 1024,
             buffer: 256 << 20,
             reserve: 256 << 20,
+            max_entries: usize::MAX,
         }
     }
 }

@@ -113,12 +113,13 @@ impl Session {
         at: Position,
         range: &Range<u64>,
         since: Arrival,
+        max_requests: usize,
     ) -> Result<(), Refusal> {
         let request = if let Position::Once { request, .. } = at { Some(request) } else { None };
         if request.is_some_and(|it| self.requests.contains(&it)) {
             return Err(Refusal::Repeated);
         }
-        if request.is_some() && self.requests.len() == MAX_REQUESTS {
+        if request.is_some() && self.requests.len() == max_requests {
             return Err(Refusal::Stale);
         }
         if at.is_conditional() && self.has_changed(range, since) {
@@ -179,8 +180,9 @@ impl Chunkserver {
             Position::End(_) => return cx.answer(attempt, ToAgent::Refused(Refusal::ChunkFull)),
         };
         let range = offset..offset + data.len() as u64;
+        let max_requests = cx.settings.capacity(MAX_REQUESTS);
         if !cx.is(Mutant::LateWrites)
-            && let Err(why) = session.admit_position(at, &range, arrival)
+            && let Err(why) = session.admit_position(at, &range, arrival, max_requests)
         {
             return cx.answer(attempt, ToAgent::Refused(why));
         }

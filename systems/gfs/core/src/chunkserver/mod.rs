@@ -155,7 +155,7 @@ impl Chunkserver {
     pub fn message(&mut self, from: NodeId, message: ToChunkserver, cx: &mut Context<'_>) {
         if self.stage != Stage::Serving {
             if let ToChunkserver::Fetch(attempt, fetch @ Fetch { is_copy: false, .. }) = message {
-                self.defer(attempt, fetch);
+                self.defer(attempt, fetch, cx);
             }
             return;
         }

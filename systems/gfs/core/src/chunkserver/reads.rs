@@ -16,8 +16,8 @@ const MAX_DEFERRED: usize = 64;
 impl Chunkserver {
     /// Keeps a read until it serves. A client without another holder would ask again only after a
     /// timeout, and would take a refusal for a lost replica.
-    pub(super) fn defer(&mut self, attempt: Attempt, fetch: Fetch) {
-        if self.deferred.len() == MAX_DEFERRED {
+    pub(super) fn defer(&mut self, attempt: Attempt, fetch: Fetch, cx: &Context<'_>) {
+        if self.deferred.len() == cx.settings.capacity(MAX_DEFERRED) {
             self.deferred.pop_front();
         }
         self.deferred.push_back((attempt, fetch));

@@ -17,7 +17,7 @@
 //! These are not simulated:
 //!
 //! - a takeover of a whole cluster, apart from its effect on the master's state;
-//! - default ACLs, differences between snapshots, and the limits that are constants;
+//! - default ACLs, differences between snapshots, and the limits on sizes of requests;
 //! - nodes and file formats of older releases;
 //! - nodes with several disks, which only tests of the core and of real processes cover;
 //! - what clients see after data loss on several disks, and the final state with a node that never
@@ -198,6 +198,8 @@ parameters! {
         rots: bool = true => [false],
         /// Whether sessions have rehearsals, which take about half of the time of a run.
         rehearses: bool = true,
+        /// A cap on every queue of a master and a chunkserver, and on their work in flight.
+        max_entries: usize = usize::MAX => [2, 3],
     }
 }
 
@@ -217,6 +219,7 @@ impl Tuning {
             piece: self.piece,
             buffer: self.buffer.saturating_mul(CHUNK_SIZE as usize),
             page: self.page,
+            max_entries: self.max_entries,
             ..Settings::default()
         }
     }
@@ -364,6 +367,7 @@ impl Exhibit for Server {
         match counts.into_iter().find(|(_, count)| *count == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),
             None if piece > crate::PIECE => Err(format!("piece takes at most {}", crate::PIECE)),
+            None if lab.own.max_entries < 2 => Err("max_entries takes at least 2".into()),
             None if replication < 2 => {
                 Err("replication takes at least 2, because one disk rots".into())
             }

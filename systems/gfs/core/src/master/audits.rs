@@ -115,7 +115,8 @@ impl Master {
             return;
         }
         let was_tried = self.audits.tried.get(&id).is_some_and(|(it, _)| *it == holders.damaged);
-        let has_room = !self.audits.is_running(id) && self.audits.count() < MAX_AUDITS;
+        let has_room =
+            !self.audits.is_running(id) && self.audits.count() < cx.settings.capacity(MAX_AUDITS);
         if has_room && !was_tried && self.knows_holders(id, cx) {
             self.audits.begin(id, Goal::Salvage, &holders.damaged, cx);
         }

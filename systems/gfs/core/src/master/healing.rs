@@ -145,9 +145,9 @@ impl Master {
         let Some(chunk) = cx.metadata.table.chunk(id) else { return };
         let (holders, wanted) = (self.holders(id, cx), self.wanted(chunk, cx));
         let target = self.best_apart(&holders.sound, wanted, self.candidates(cx), cx);
-        if let Some(target) =
-            target.filter(|_| !self.is_busy(id) && self.copies.len() < MAX_IN_FLIGHT)
-        {
+        if let Some(target) = target.filter(|_| {
+            !self.is_busy(id) && self.copies.len() < cx.settings.capacity(MAX_IN_FLIGHT)
+        }) {
             self.copy(id, &holders, target, None, cx);
         }
     }
@@ -196,7 +196,7 @@ impl Master {
     /// Continues with the chunks whose surplus has had to wait.
     pub(super) fn start_trims(&mut self, cx: &mut Context<'_>) {
         for _ in 0..cx.settings.page {
-            if !self.can_trim() {
+            if !self.can_trim(cx) {
                 return;
             }
             let Some(id) = self.healing.surplus.pop_first() else { return };
@@ -227,8 +227,8 @@ impl Master {
         all
     }
 
-    fn can_trim(&self) -> bool {
-        self.offers.len() + self.audits.count() < MAX_IN_FLIGHT
+    fn can_trim(&self, cx: &Context<'_>) -> bool {
+        self.offers.len() + self.audits.count() < cx.settings.capacity(MAX_IN_FLIGHT)
     }
 
     /// Returns whether a chunk lacks replicas, and queues it then.
@@ -236,7 +236,7 @@ impl Master {
         let lacks = self.staying(holders, cx).len() < self.wanted(chunk, cx);
         if lacks {
             self.healing.queue.insert((holders.sound.len() + holders.silent.len(), id));
-            if self.healing.queue.len() > MAX_QUEUED {
+            if self.healing.queue.len() > cx.settings.capacity(MAX_QUEUED) {
                 self.healing.queue.pop_last();
             }
         }
@@ -248,7 +248,7 @@ impl Master {
         let mut later = Vec::new();
         for _ in 0..cx.settings.page {
             let idle = self.idle_candidates(cx);
-            if idle.is_empty() || later.len() >= MAX_IN_FLIGHT {
+            if idle.is_empty() || later.len() >= cx.settings.capacity(MAX_IN_FLIGHT) {
                 break;
             }
             let Some((rank, id)) = self.healing.queue.pop_first() else { break };
@@ -317,11 +317,11 @@ impl Master {
             return false;
         }
         if chunk.is_overwritable {
-            return self.offers.len() < MAX_IN_FLIGHT;
+            return self.offers.len() < cx.settings.capacity(MAX_IN_FLIGHT);
         }
         // After an upgrade this concerns all chunks, so it leaves room for trims.
         let table = &cx.metadata.table;
-        self.offers.len() < MAX_IN_FLIGHT / 2
+        self.offers.len() < cx.settings.capacity(MAX_IN_FLIGHT) / 2
             && table.predates_watermarks(id, chunk)
             && table.last_old_version().is_some()
     }
@@ -339,9 +339,9 @@ impl Master {
         if kept.len() < wanted || !has_surplus {
             return;
         }
-        if self.can_trim() {
+        if self.can_trim(cx) {
             self.keep_only(id, kept, cx);
-        } else if self.healing.surplus.len() < MAX_QUEUED {
+        } else if self.healing.surplus.len() < cx.settings.capacity(MAX_QUEUED) {
             self.healing.surplus.insert(id);
         }
     }

@@ -66,7 +66,7 @@ impl Master {
             }
         }
         let waiting = self.waiting.entry(id).or_default();
-        if waiting.len() < MAX_WAITING {
+        if waiting.len() < cx.settings.capacity(MAX_WAITING) {
             waiting.insert(attempt, (request, room));
         }
     }
@@ -80,7 +80,7 @@ impl Master {
 
     /// Ends the leases under which clients can still overwrite what a snapshot shares (§3.4).
     pub(super) fn revoke(&mut self, cx: &mut Context<'_>) {
-        let (table, mut left) = (&cx.metadata.table, REVOKED_AT_ONCE);
+        let (table, mut left) = (&cx.metadata.table, cx.settings.capacity(REVOKED_AT_ONCE));
         for id in table.revoked().take(cx.settings.page.max(REVOKED_AT_ONCE)) {
             if left == 0 || cx.is(Mutant::NoRevocation) {
                 return;
