@@ -41,6 +41,8 @@ parameters! {
         reduces: u8 = 1,
         /// Whether its client may kill it.
         kills: bool = false,
+        /// A cap on the tasks in a part of a checkpoint, and on the ended jobs that are kept.
+        max_batch: usize = usize::MAX => [1, 2],
     }
 }
 
@@ -100,10 +102,14 @@ impl Exhibit for Node {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        Node::new(node, lab.own.backups.then_some(lab.own.backup_after), lab.mutant)
+        let backup_after = lab.own.backups.then_some(lab.own.backup_after);
+        Node::new(node, backup_after, lab.own.max_batch, lab.mutant)
     }
 
     fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.max_batch == 0 {
+            return Err("max_batch takes a number above 0".into());
+        }
         if lab.own.maps == 0 { Err("maps takes a number above 0".into()) } else { Ok(()) }
     }
 

@@ -41,8 +41,14 @@ pub struct Node {
 }
 
 impl Node {
-    pub(super) fn new(me: NodeId, backup_after: Option<u64>, mutant: Option<Mutant>) -> Node {
-        let (master, files) = (Master::with_mutant(mutant), Files::default());
+    pub(super) fn new(
+        me: NodeId,
+        backup_after: Option<u64>,
+        max_batch: usize,
+        mutant: Option<Mutant>,
+    ) -> Node {
+        let (mut master, files) = (Master::with_mutant(mutant), Files::default());
+        master.max_batch = Some(max_batch);
         Node {
             me,
             mutant,
@@ -156,8 +162,8 @@ impl Node {
     }
 
     fn has_counted(&self, name: &str) -> bool {
-        let count = |job: &JobId| self.status(*job).counters.get(crate::master::SCHEDULING, name);
-        self.files.jobs.keys().next_back().is_some_and(|job| count(job) > 0)
+        let count = |job| self.status(job).counters.get(crate::master::SCHEDULING, name);
+        self.jobs().iter().map(|it| it.job).max().is_some_and(|job| count(job) > 0)
     }
 }
 

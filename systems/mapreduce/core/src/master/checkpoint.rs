@@ -15,7 +15,7 @@ use crate::interface::Profile;
 use crate::names::{JobId, WorkerId};
 
 /// The number of tasks in a part. A task with its split and one attempt has about 200 bytes.
-const TASKS_PER_PART: usize = 1000;
+pub(super) const TASKS_PER_PART: usize = 1000;
 
 /// The numbers that only grow.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
@@ -55,6 +55,7 @@ pub(super) fn part(
     clock: Clock,
     workers: &BTreeMap<WorkerId, Registration>,
     jobs: &BTreeMap<JobId, Arc<Job>>,
+    tasks_per_part: usize,
     from: &Bytes,
 ) -> (Part, Option<Bytes>) {
     let place = |job: u64, part: u64| Bytes::from([job, part].map(u64::to_be_bytes).concat());
@@ -64,7 +65,7 @@ pub(super) fn part(
     let Some(job) = jobs.get(&JobId(id)) else {
         return (Part::Workers(clock, workers.clone()), after(0));
     };
-    let mut chunks = job.tasks.chunks(TASKS_PER_PART);
+    let mut chunks = job.tasks.chunks(tasks_per_part);
     let is_last = number >= chunks.len() as u64;
     let part = match number.checked_sub(1).and_then(|index| chunks.nth(index as usize)) {
         Some(tasks) => Part::Tasks(job.id, tasks.to_vec()),

@@ -139,6 +139,11 @@ impl Job {
         self.index(self.task_at(self.tasks.len() - 1));
     }
 
+    /// Returns the time of the log at which it has ended.
+    pub(super) fn end_time(&self) -> Option<u64> {
+        self.ended.map(|elapsed| self.submitted + elapsed)
+    }
+
     /// Returns the stage whose tasks may start, unless the job has ended.
     pub(super) fn stage(&self) -> Option<Stage> {
         let last = usize::from(self.sizes[1] > 0);

@@ -67,6 +67,8 @@ pub struct Master {
     jobs: BTreeMap<JobId, Arc<Job>>,
     /// The nodes without a seat. Each start of one is a new entry of `workers`.
     registry: Registry,
+    /// A further cap on the tasks of a part and on the ended jobs. Only simulations set one.
+    pub(crate) max_batch: Option<usize>,
     mutant: Option<Mutant>,
 }
 
@@ -187,15 +189,22 @@ impl Master {
         }
     }
 
-    /// Forgets the oldest ended jobs, but not the one whose client is about to ask for its result.
+    /// Forgets the jobs that have ended first. The clients of the others, also of one that has
+    /// begun long ago, may be about to ask for their results.
     fn forget_old_jobs(&mut self, latest: JobId) {
-        let others = self.jobs.values().rev().filter(|it| it.ended.is_some() && it.id != latest);
+        let others = self.jobs.values().filter(|it| it.ended.is_some() && it.id != latest);
+        let mut others = Vec::from_iter(others);
+        others.sort_by_key(|job| job.end_time());
         let (mut tasks, mut old) = (0, Vec::new());
-        for (count, job) in (2..).zip(others) {
+        for (count, job) in (2..).zip(others.into_iter().rev()) {
             tasks += job.tasks.len();
-            old.extend((count > KEPT_JOBS || tasks > KEPT_TASKS).then_some(job.id));
+            old.extend((count > self.batch(KEPT_JOBS) || tasks > KEPT_TASKS).then_some(job.id));
         }
         old.iter().for_each(|id| _ = self.jobs.remove(id));
+    }
+
+    fn batch(&self, usual: usize) -> usize {
+        usual.min(self.max_batch.unwrap_or(usual))
     }
 
     fn active(&self) -> impl Iterator<Item = &Job> {
@@ -275,7 +284,8 @@ impl Machine for Master {
         if *from == REGISTRY {
             return (Part::Registry(self.registry.clone()), None);
         }
-        let (part, next) = checkpoint::part(self.clock, &self.workers, &self.jobs, from);
+        let tasks = self.batch(checkpoint::TASKS_PER_PART);
+        let (part, next) = checkpoint::part(self.clock, &self.workers, &self.jobs, tasks, from);
         (part, next.or((!self.registry.is_unused()).then_some(REGISTRY)))
     }
 

@@ -40,8 +40,8 @@ fn done() -> Report {
 /// Lets one worker finish all that it gets, from these attempts on.
 fn finish(master: &mut Master, worker: u64, mut attempts: Vec<AttemptId>) {
     while !attempts.is_empty() {
-        attempts =
-            beat(master, worker, 0, &Vec::from_iter(attempts.iter().map(|it| (*it, done()))));
+        let reports = Vec::from_iter(attempts.iter().map(|it| (*it, done())));
+        attempts = beat(master, worker, master.time(), &reports);
     }
 }
 
@@ -129,6 +129,24 @@ fn jobs_are_limited_and_old_ones_are_forgotten() {
     assert_eq!([1, 2].map(|id| is_refused(master.query(&Query::Status(JobId(id))))), [true, false]);
     let refused = (1000..2000).position(|nonce| is_refused(master.apply(job(nonce, &[]), 0)));
     assert_eq!(refused, Some(MAX_ACTIVE_JOBS));
+}
+
+#[test]
+fn a_long_job_is_not_forgotten_when_the_next_one_ends() {
+    let mut master = Master::default();
+    master.apply(job(0, &["h1"]), 0);
+    let mut slow = beat(&mut master, 1, 0, &[]);
+    let run_short_job = |master: &mut Master, nonce| {
+        master.apply(job(nonce, &[]), master.time());
+        let reduce = beat(master, 2, master.time(), &[]);
+        finish(master, 2, reduce);
+    };
+    (1..=KEPT_JOBS as u64).for_each(|nonce| run_short_job(&mut master, nonce));
+    slow = beat(&mut master, 1, 500, &[(slow[0], done())]);
+    finish(&mut master, 1, slow);
+    run_short_job(&mut master, 1000);
+    let reply = master.query(&Query::Status(JobId(1)));
+    assert!(matches!(reply, Reply::Status(_)), "Its client gets no result: {reply}");
 }
 
 #[test]
