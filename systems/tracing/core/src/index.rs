@@ -12,15 +12,13 @@ use crc32c::crc32c_append;
 
 use crate::block::Summary;
 use crate::id::TraceId;
+use crate::limits::MAX_SCAN_BYTES;
 
 /// The keys of an extent. With 16 bits for each and 8 probes, one look-up in 1,700 is in vain.
 pub const EXTENT_KEYS: usize = 1024;
 
 const FILTER_BITS: usize = 16 * EXTENT_KEYS;
 const PROBES: usize = 8;
-
-/// The bytes after which an extent ends. A look-up reads a whole extent.
-const EXTENT_BYTES: u64 = 256 << 10;
 
 /// The memory for the name of a service beside its bytes, with the slack of a tree.
 const NAME_OVERHEAD: usize = 64;
@@ -36,6 +34,22 @@ pub struct Index {
     /// The sum over the sealed segments.
     pub(crate) sealed_totals: Totals,
     pub(crate) active: Segment,
+    pub(crate) steps: Steps,
+}
+
+/// How much is read at a time. Only simulations change it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Steps {
+    /// The bytes after which an extent ends. A look-up reads a whole extent.
+    pub extent_bytes: u64,
+    /// The uncompressed bytes after which a search returns where to continue.
+    pub search_bytes: usize,
+}
+
+impl Default for Steps {
+    fn default() -> Steps {
+        Steps { extent_bytes: 256 << 10, search_bytes: MAX_SCAN_BYTES }
+    }
 }
 
 /// One file.
@@ -158,11 +172,11 @@ impl Segment {
     }
 
     /// Notes a block at its end.
-    pub(crate) fn add(&mut self, summary: &Summary, length: u64) {
+    pub(crate) fn add(&mut self, summary: &Summary, length: u64, steps: Steps) {
         let offset = self.totals.bytes;
         let has_room = self.extents.last().is_some_and(|last| {
             last.offset + last.length == offset
-                && last.length < EXTENT_BYTES
+                && last.length < steps.extent_bytes
                 && last.keys as usize + summary.keys.len() <= EXTENT_KEYS
         });
         if !has_room {

@@ -16,7 +16,7 @@ use files::{Error, Files};
 
 use crate::Mutant;
 use crate::block::{self, Block, Place, Stored};
-use crate::index::{Index, Segment};
+use crate::index::{Index, Segment, Steps};
 use crate::synced::{self, Slots};
 
 /// The size of a segment, unless the store is small. Recovery reads one at a time.
@@ -104,6 +104,16 @@ impl Store {
         files: &mut impl Files,
         bounds: Bounds,
         mutant: Option<Mutant>,
+        report: impl FnMut(usize, usize),
+    ) -> Result<Store, OpenError> {
+        Store::open_with_steps(files, bounds, Steps::default(), mutant, report)
+    }
+
+    pub(crate) fn open_with_steps(
+        files: &mut impl Files,
+        bounds: Bounds,
+        steps: Steps,
+        mutant: Option<Mutant>,
         mut report: impl FnMut(usize, usize),
     ) -> Result<Store, OpenError> {
         let mut synced = Slots::read(files)?;
@@ -111,7 +121,7 @@ impl Store {
             return Err(OpenError::Version(synced::FILE.into(), later.version));
         }
         let numbers = find_segments(files, &mut synced)?;
-        let index = Index::default();
+        let index = Index { steps, ..Index::default() };
         let mut store = Store { index, synced, bounds, mutant, discarded: 0, suspect: 0 };
         for (at, &number) in numbers.iter().enumerate() {
             report(at, numbers.len());
@@ -183,7 +193,9 @@ impl Store {
         if self.mutant != Some(Mutant::SkipsSync) {
             files.sync(&name)?;
         }
-        blocks.iter().for_each(|block| self.index.active.add(&block.summary, block.length()));
+        for block in blocks {
+            self.index.active.add(&block.summary, block.length(), self.index.steps);
+        }
         let end = commit + bytes.len() as u64;
         assert_eq!(self.index.active.totals.bytes, end, "The index ends where the segment does.");
         if self.mutant != Some(Mutant::SkipsSync) {
@@ -254,7 +266,7 @@ impl Store {
         let mut segment = Segment::new(number);
         for block in blocks.iter().filter(|block| block.place.offset < end) {
             segment.skip_to(block.place.offset);
-            segment.add(&block.summary, block.bytes.len() as u64);
+            segment.add(&block.summary, block.bytes.len() as u64, self.index.steps);
         }
         segment.skip_to(end);
         Ok(segment)

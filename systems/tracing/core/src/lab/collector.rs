@@ -15,6 +15,7 @@ use crate::Mutant;
 use crate::batch::Batch;
 use crate::block::Block;
 use crate::commit::{Committer, Effect, View};
+use crate::index::Steps;
 use crate::store::{Bounds, Store, file_name};
 
 const SECTOR: usize = 32;
@@ -27,6 +28,7 @@ const COMMIT_TIME: Duration = Duration::from_millis(40);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Collector {
     bounds: Bounds,
+    steps: Steps,
     cuts: u32,
     mutant: Option<Mutant>,
     /// The disk as the log has it.
@@ -49,6 +51,7 @@ impl Collector {
         let segment_bytes = settings.segment.clamp(BLOCK_BYTES, 1 << 30);
         Collector {
             bounds: Bounds { disk_bytes: 4 * segment_bytes, segment_bytes, index_bytes: u64::MAX },
+            steps: Steps { extent_bytes: settings.extent, search_bytes: settings.search },
             cuts: settings.cuts,
             mutant,
             saved: Disk::default(),
@@ -62,7 +65,8 @@ impl Collector {
 
     pub fn start(&mut self) {
         let mut files = MemoryFiles::new(SECTOR, &self.saved.image);
-        let store = Store::open(&mut files, self.bounds, self.mutant);
+        let store =
+            Store::open_with_steps(&mut files, self.bounds, self.steps, self.mutant, |_, _| {});
         let committer = Committer::new(store.expect("The simulated disk does not fail."));
         self.view = committer.view();
         self.running = Some((committer, files));

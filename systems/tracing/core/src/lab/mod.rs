@@ -16,6 +16,7 @@ use exhibit::{
 use model::{NodeId, Random};
 use simulator::{Scale, SystemModel};
 
+use crate::index::Steps;
 use collector::Collector;
 use interface::Request;
 use monitor::Traces;
@@ -39,6 +40,10 @@ parameters! {
         segment: u64 = 400 => [200, 100_000],
         /// The number of moments in a commit at which the power may fail. 0 is only between two.
         cuts: u32 = 5,
+        /// The bytes after which an extent of the index ends.
+        extent: u64 = Steps::default().extent_bytes => [1, 300],
+        /// The bytes after which a collector answers a search, and says where to continue.
+        search: usize = Steps::default().search_bytes => [1, 500],
     }
 }
 
@@ -77,6 +82,13 @@ impl Exhibit for Node {
                 Node::Service(Service::new(node, next, collectors, lab.own.sampling, lab.mutant))
             }
         }
+    }
+
+    fn check_parameters(lab: &Lab<Self>) -> Result<(), String> {
+        if lab.own.search == 0 {
+            return Err("search takes a number above 0".into());
+        }
+        Ok(())
     }
 
     /// Spans have no replicas, so all collectors must return in the end.

@@ -209,7 +209,7 @@ impl<F: Files> Scan<'_, F> {
                 self.answer.is_cut = true;
                 break;
             }
-            if searched >= MAX_SCAN_BYTES {
+            if searched >= self.index.steps.search_bytes {
                 best = best.split_off(&ceiling);
                 self.answer.next = Some(ceiling.pack());
                 break;
