@@ -71,13 +71,23 @@ impl Pair {
     pub fn write(&mut self, random: &mut Random, keys: u64) {
         // A revision may be written again, also into another layer.
         self.revision += i64::from(random.chance(4, 5) || self.revision <= self.horizon);
-        for _ in 0..=random.below(6) {
+        // Many versions are added in one pass if they ascend.
+        let count = if random.chance(1, 16) { 200 } else { 1 + random.below(6) };
+        let mut versions = Vec::new();
+        for _ in 0..count {
             let name = key(random.below(keys));
             let value = random.chance(3, 4).then(|| vec![self.map.len() as u8; name.len() % 3 * 9]);
-            let position = Position { name: &name, revision: self.revision };
-            self.tree.memtable_mut().add([(position, value.as_deref())].into_iter());
-            self.map.insert((name, Reverse(self.revision)), value);
+            self.map.insert((name.clone(), Reverse(self.revision)), value.clone());
+            versions.push((name, value));
         }
+        if random.chance(1, 2) {
+            versions = Vec::from_iter(BTreeMap::from_iter(versions));
+        }
+        let revision = self.revision;
+        let versions = versions.iter();
+        let versions =
+            versions.map(|(name, value)| (Position { name, revision }, value.as_deref()));
+        self.tree.memtable_mut().add(versions);
     }
 
     pub fn delete(&mut self, keys: Bounds) {
