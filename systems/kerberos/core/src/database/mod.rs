@@ -9,6 +9,7 @@
 //! log, and proofs stay until their room is needed. In format 1, any node's clock ends both. A log
 //! replays under those rules up to its [`Command::Upgrade`].
 
+mod cutoffs;
 mod expiries;
 mod interface;
 mod recent;
@@ -29,8 +30,8 @@ pub use interface::{Change, Command, Identity, Lockout, Outcome, Penalty, Query,
 pub use recent::{MAX_PROOFS, MAX_SKEW, Proof, Recent};
 pub use write::{Stamp, Update, Write};
 
-/// The version of the commands and records.
-pub const FORMAT: u8 = 3;
+/// The version of the commands and records. Format 4 adds the cutoffs of the replay cache.
+pub const FORMAT: u8 = 4;
 
 /// The number of principals that one [`Command::Expire`] changes at most, so that it is short.
 const EXPIRED_AT_ONCE: usize = 256;
@@ -74,6 +75,7 @@ pub struct Part {
     counts: Counts,
     floor: u32,
     has_proofs: bool,
+    /// The first part with proofs also has the cutoffs, if there are any, under the empty name.
     entries: Vec<(Bytes, Bytes)>,
 }
 
@@ -91,7 +93,7 @@ impl Machine for Database {
                 }
                 return Reply::Realm(self.realm.get_or_insert(realm).clone());
             }
-            Command::Login(client, proof) => self.login(&client, &proof),
+            Command::Login(client, proof) => self.login(&client, &proof, log_time),
             Command::Fail { client, guess, now, lockout } => {
                 let Lockout { failures, seconds } = lockout;
                 let penalty = Penalty { failures, memory: seconds, lock: seconds };
@@ -101,14 +103,16 @@ impl Machine for Database {
                 (self.fail(&client, guess, now, penalty, log_time), now)
             }
             Command::Write(write) => (self.write(write).err().unwrap_or(Outcome::Done), 0),
-            Command::Change(author, proof, change) => self.screen(&proof).unwrap_or_else(|| {
-                let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
-                // After a conflict, the node decides again about the same request.
-                if outcome != Outcome::Conflict {
-                    self.remember(&proof, outcome);
-                }
-                (outcome, proof.now.into())
-            }),
+            Command::Change(author, proof, change) => {
+                self.screen(&proof, log_time).unwrap_or_else(|| {
+                    let outcome = self.change(&author, change).err().unwrap_or(Outcome::Done);
+                    // After a conflict, the node decides again about the same request.
+                    if outcome != Outcome::Conflict {
+                        self.remember(&proof, outcome);
+                    }
+                    (outcome, proof.now.into())
+                })
+            }
             Command::Upgrade => (self.upgrade(2), 0),
             Command::UpgradeTo(format) => (self.upgrade(format), 0),
             Command::Expire => {
@@ -145,12 +149,15 @@ impl Machine for Database {
         let has_proofs = number == 1;
         let table = if has_proofs { &self.recent.table } else { &self.principals };
         let copy = |(name, value)| (Bytes::copy_from_slice(name), Bytes::copy_from_slice(value));
-        let entries = Vec::from_iter(entries_after(table, after, PART_BYTES).map(copy));
+        let mut entries = Vec::from_iter(entries_after(table, after, PART_BYTES).map(copy));
         let last = entries.last().map(|(name, _)| name);
         let next = match last.filter(|last| entries_after(table, last, 1).next().is_some()) {
             Some(last) => Some([&[number], &last[..]].concat().into()),
             None => (!has_proofs).then_some(Bytes::from_static(&[1])),
         };
+        if has_proofs && after.is_empty() && !self.recent.cutoffs.is_empty() {
+            entries.push((Bytes::new(), crate::pack(&self.recent.cutoffs).into()));
+        }
         let (realm, counts, floor) = (self.realm.clone(), self.counts, self.recent.floor);
         (Part { realm, counts, floor, has_proofs, entries }, next)
     }
@@ -158,7 +165,9 @@ impl Machine for Database {
     fn add_part(&mut self, part: Part) {
         (self.realm, self.counts, self.recent.floor) = (part.realm, part.counts, part.floor);
         for (name, value) in &part.entries {
-            if part.has_proofs {
+            if part.has_proofs && name.is_empty() {
+                self.recent.cutoffs = postcard::from_bytes(value).unwrap_or_default();
+            } else if part.has_proofs {
                 self.recent.count += u64::from(put(&mut self.recent.table, name, value));
             } else {
                 self.store_record(name, value);
@@ -215,10 +224,11 @@ impl Database {
         Outcome::Done
     }
 
-    fn screen(&mut self, proof: &Proof) -> Option<(Outcome, i64)> {
+    fn screen(&mut self, proof: &Proof, log_time: u64) -> Option<(Outcome, i64)> {
         match self.format() {
             1 => self.recent.screen(proof),
-            _ => self.recent.screen_shared(proof, MAX_PROOFS),
+            2 | 3 => self.recent.screen_shared(proof, MAX_PROOFS, None),
+            _ => self.recent.screen_shared(proof, MAX_PROOFS, Some(log_time)),
         }
     }
 
@@ -240,14 +250,14 @@ impl Database {
         }
     }
 
-    fn login(&mut self, client: &Identity, proof: &Proof) -> (Outcome, i64) {
+    fn login(&mut self, client: &Identity, proof: &Proof, log_time: u64) -> (Outcome, i64) {
         let now = proof.now.into();
         let mut principal = match self.load_unlocked(client, now) {
             Ok(principal) => principal,
             Err(outcome) => return (outcome, now),
         };
         // A retransmission forgets no failures, or an eavesdropper could guess without end.
-        if let Some(earlier) = self.screen(proof) {
+        if let Some(earlier) = self.screen(proof, log_time) {
             return earlier;
         }
         self.remember(proof, Outcome::Done);
@@ -393,4 +403,25 @@ fn entries_after<'a>(
         *size += entry.name.len() + entry.value.len();
         has_room.then_some((entry.name, entry.value))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_has_the_cutoffs() {
+        let mut database = Database::default();
+        database.remember(&Proof { time: 9, id: [0; 8], request: [0; 12], now: 9 }, Outcome::Done);
+        database.recent.cutoffs.add(1600, 5);
+        let (mut copy, mut next) = (Database::default(), Some(Bytes::new()));
+        while let Some(from) = next {
+            let (part, after) = database.part(&from);
+            copy.add_part(postcard::from_bytes(&crate::pack(&part)).unwrap());
+            next = after;
+        }
+        assert_eq!(copy, database);
+        let stored = (Bytes::new(), Bytes::from_static(b"\x01\xc0\x0c\xc5\xcf\x24"));
+        assert_eq!(database.part(&Bytes::from_static(&[1])).0.entries.last(), Some(&stored));
+    }
 }

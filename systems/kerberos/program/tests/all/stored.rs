@@ -37,10 +37,10 @@ fn assert_has_the_sample(site: &Site) {
 #[test]
 fn a_node_serves_and_upgrades_the_log_of_format_1() {
     let site = start("v1", |_| true);
-    wait_for("format 3", || {
+    wait_for("format 4", || {
         let mut admin = TcpStream::connect(("127.0.0.1", site.0.base_port() + 2)).ok()?;
         admin.write_all(b"GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n").ok()?;
-        io::read_to_string(admin).ok().filter(|text| text.contains("synod_kerberos_format 3"))
+        io::read_to_string(admin).ok().filter(|text| text.contains("synod_kerberos_format 4"))
     });
     assert_has_the_sample(&site);
 }
@@ -65,6 +65,12 @@ fn a_node_serves_the_log_and_the_backup_of_format_3() {
         assert!(site.run(0, "rekey erin --password short").unwrap_err().contains("too short"));
         assert!(site.run(0, "list --json").unwrap().contains(r#""delegates_to":["alice"]"#));
     }
+}
+
+/// It continues the third sample. A unit test has the cutoffs, which only a full cache gets.
+#[test]
+fn a_node_serves_the_log_of_format_4() {
+    assert_has_the_sample(&start("v4", |_| true));
 }
 
 #[test]
