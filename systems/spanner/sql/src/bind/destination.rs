@@ -120,8 +120,7 @@ impl Binder<'_> {
         let is_read = self.reads_destination(to);
         self.level().used[item.columns.clone()].fill(true);
         if let Some(role) = to.policy_role {
-            let needs_select = is_read || command.is_none();
-            let commands = command.into_iter().chain(needs_select.then_some(privilege::SELECT));
+            let commands = command.into_iter().chain(is_read.then_some(privilege::SELECT));
             self.hide_rows(item, &to.table, role, &Vec::from_iter(commands))?;
         }
         Ok(is_read)

@@ -6,7 +6,8 @@ use spanner_values::{Error, Result, fail};
 
 use super::SessionState;
 use crate::catalog::{
-    Catalog, Class, Namespace, Relation, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, privilege,
+    Catalog, Class, Namespace, Relation, SUPERUSER, Scope, Securable, TEMPORARY_SCHEMA, Table,
+    privilege,
 };
 use crate::settings::{REPLICATION_ROLE, TEMP_FILE_LIMIT};
 use crate::sync::lock;
@@ -136,9 +137,14 @@ impl SessionState {
             oids.extend(violated.map(|key| key.parent).chain([table.oid]));
         }
         let role = names.scope.role;
+        // A statement that names a partitioned table obeys only the policies of that.
+        let has_policies = |table: &Table| {
+            names.has_policies_for(role, table)
+                || names.catalog.ancestors(table).iter().any(|it| names.has_policies_for(role, it))
+        };
         let is_hidden = |it: &Relation| {
             names.check_relation(role, it, &[privilege::SELECT]).is_err()
-                || matches!(it, Relation::Table(table) if names.has_policies_for(role, table))
+                || matches!(it, Relation::Table(table) if has_policies(table))
         };
         if oids.iter().filter_map(|oid| names.catalog.relations.get(oid)).any(is_hidden) {
             error.detail = None;
