@@ -459,6 +459,8 @@ impl<'a> Binder<'a> {
         if is_innermost && let Some(field) = self.table_oid(table, name) {
             return Ok(field);
         }
+        let may_be_system =
+            SYSTEM_COLUMNS.contains(&name) && (table.is_some() || !self.is_name_of_user(name));
         for depth in (0..self.levels.len()).rev() {
             let level = &self.levels[depth];
             let fields = match table.map(|table| level.table(table)) {
@@ -479,7 +481,9 @@ impl<'a> Binder<'a> {
                 (Some(_), Some(_), _) => {
                     fail!(AMBIGUOUS_COLUMN, "column reference \"{name}\" is ambiguous")
                 }
-                (None, ..) if let Some(field) = level.system_column(table, name)? => {
+                (None, ..)
+                    if may_be_system && let Some(field) = level.system_column(table, name)? =>
+                {
                     return Ok(self.reach(depth, field));
                 }
                 (None, _, Some(table)) => {

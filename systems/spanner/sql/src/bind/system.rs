@@ -73,6 +73,18 @@ impl Binder<'_> {
         }
     }
 
+    /// Returns whether a variable, or a stored column of any enclosing query, has a name. Earlier
+    /// releases had no `ctid` or `xmax`, so those yield to it.
+    pub(super) fn is_name_of_user(&mut self, name: &str) -> bool {
+        let is_stored = |field: &Field| {
+            let (relation, number) = field.origin;
+            number > 0 && self.names.catalog.table(relation).is_ok()
+        };
+        let mut fields = self.levels.iter().flat_map(|it| &it.fields);
+        fields.any(|it| it.name == name && is_stored(it))
+            || self.variables.as_mut().is_some_and(|it| it.find(None, name).is_some())
+    }
+
     /// Lets the table of an INSERT have `xmax`. An upsert puts it after the key.
     pub(super) fn add_xmax(&mut self, alias: &Alias) {
         let level = self.level();

@@ -56,6 +56,22 @@ fn a_row_is_looked_up_by_its_ctid_and_only_in_its_table() {
 }
 
 #[test]
+fn system_columns_yield_to_the_columns_and_variables_of_users() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table a (ctid int); insert into a values (7)");
+    run(&mut session, "create table b (n int); insert into b values (1)");
+    assert_eq!(run(&mut session, "select (select ctid + n from b) from a"), "8");
+    let routines = "create function f(ctid int) returns int return (select ctid + n from b); \
+        create function g(xmax int) returns int language plpgsql as \
+        'begin insert into b values (2) returning xmax + n into xmax; return xmax; end'";
+    run(&mut session, routines);
+    assert_eq!(run(&mut session, "select f(1), g(1)"), "2|3");
+    let least = "select count(*) from (select ctid from b) s \
+        where ctid = (select min(ctid) from b)";
+    assert_eq!(run(&mut session, least), "1");
+}
+
+#[test]
 fn statements_are_counted_once_the_extension_exists() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (n int); create role r; create schema s");
