@@ -72,6 +72,13 @@ fn system_columns_yield_to_the_columns_and_variables_of_users() {
 }
 
 #[test]
+fn the_background_writer_has_done_nothing_since_the_start() {
+    let text = "select checkpoints_timed, buffers_alloc, stats_reset = pg_postmaster_start_time() \
+        from pg_stat_bgwriter w where w is not null";
+    assert_eq!(run(&mut node(&Arc::default()), text), "0|0|t");
+}
+
+#[test]
 fn statements_are_counted_once_the_extension_exists() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (n int); create role r; create schema s");
