@@ -23,11 +23,16 @@ impl<'a> MessageText<'a> {
     }
 
     /// Returns the normalized text of a statement. If a body after BEGIN ATOMIC hides the ends of
-    /// the statements, each has the whole text.
+    /// the statements, each has the start of the whole text.
     fn statement(&self, index: usize) -> &str {
         let all = self.normalized.get_or_init(|| {
             let parts = normalize_statements(self.text);
-            if parts.len() == self.statements { parts } else { vec![parts.join("; ")] }
+            if parts.len() == self.statements {
+                parts
+            } else {
+                // Each statement hashes it, so it must not grow with their number.
+                vec![shorten_query(&parts.join("; ")).into()]
+            }
         });
         all.get(index).unwrap_or(&all[0])
     }
