@@ -12,6 +12,17 @@ pub fn row_address(key: usize) -> Expr {
     Expr::Call(&overloads(FUNCTION)[0], vec![Expr::Column(key)])
 }
 
+/// Returns the value or the array with which a predicate compares the address of a row.
+pub fn compared_address(predicate: &Expr) -> Option<&Expr> {
+    let (Expr::Compare(_, pair) | Expr::Any(_, _, pair)) = predicate else { return None };
+    let side = pair.iter().position(is_address)?;
+    Some(&pair[1 - side])
+}
+
+fn is_address(expr: &Expr) -> bool {
+    matches!(expr, Expr::Call(function, _) if function.name == FUNCTION)
+}
+
 impl IndexRule {
     /// Returns the rows of a table with this many columns as a unique index of their addresses.
     pub fn of_addresses(width: usize) -> IndexRule {
@@ -26,6 +37,6 @@ impl IndexRule {
     }
 
     pub fn is_of_addresses(&self) -> bool {
-        self.number == 0 && matches!(&self.keys[..], [Expr::Call(it, _)] if it.name == FUNCTION)
+        self.number == 0 && matches!(&self.keys[..], [key] if is_address(key))
     }
 }

@@ -70,6 +70,9 @@ impl Operator {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
+        if !self.has_started {
+            context.check_addresses(scan)?;
+        }
         let state = &mut self.scan;
         let is_union = !scan.path.arms.is_empty();
         if is_union && state.cursors.is_empty() {
