@@ -7,6 +7,7 @@ use spanner_syntax::ast::ExplainOptions;
 use spanner_values::{Deparser, Environment, Expr, Value};
 
 use super::{Change, HashSide, Method, Path, Plan, Scan, Subquery, Work};
+use crate::logical::predicates::barrier;
 use crate::store::encode_filter;
 
 /// A query of WITH is shown for each reader, which could make the text grow exponentially.
@@ -189,7 +190,7 @@ impl<'a> Explanation<'a> {
             let is_value = matches!(expr, Expr::Constant(..) | Expr::Parameter(_) | Expr::Outer(_));
             is_value.then_some(Value::Null)
         };
-        for predicate in &scan.predicates {
+        for predicate in scan.predicates.iter().filter(|it| **it != barrier()) {
             let is_sent = scan.path.has_replica_filter()
                 && encode_filter([predicate], scan.columns.start, &value_of).is_some();
             let label = if is_sent { "Replica Filter" } else { "Filter" };

@@ -55,6 +55,20 @@ fn copy_and_upserts_reach_no_hidden_row() {
 }
 
 #[test]
+fn an_inverted_index_finds_only_visible_rows() {
+    let mut session = node(&Arc::default());
+    add_documents(&mut session);
+    let statements = "alter table doc add tags int[] default '{1}'; \
+        create index on doc using gin (tags); alter table doc enable row level security; \
+        create policy own on doc using (owner = current_user); set role ann";
+    run(&mut session, statements);
+    let query = "select id from doc where 1 / (2 - id) = 1 and tags @> '{1}'";
+    assert_eq!(run(&mut session, query), "1");
+    let plan = run(&mut session, &format!("explain {query}"));
+    assert!(plan.starts_with("Inverted Index Scan") && !plan.contains("true"), "{plan}");
+}
+
+#[test]
 fn a_change_that_a_policy_cannot_follow_is_refused() {
     let mut session = node(&Arc::default());
     add_documents(&mut session);
