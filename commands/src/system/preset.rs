@@ -1,7 +1,7 @@
 //! A system's other set of defaults, such as PostgreSQL's for Spanner.
 //!
-//! A switch chooses it for a new cluster. From then on the data directories decide, and a new member
-//! asks the others. So a node never changes a guarantee because it was started under another name.
+//! A switch chooses it for a new cluster. From then on the data directories decide, and a new
+//! member asks the others. So no node changes a guarantee because it is started under another name.
 
 use std::path::Path;
 
