@@ -332,3 +332,15 @@ fn input_past_a_limit_of_text_search_is_refused() {
         assert_eq!(run(session, &format!("select {text}")), answer, "{text}");
     }
 }
+
+#[test]
+fn crypt_is_refused_where_no_session_could_run_it() {
+    let session = &mut node(&Arc::default());
+    run(session, "create extension pgcrypto; create table t (a text, b text)");
+    for text in [
+        "create index on t (crypt(a, b))",
+        "alter table t add c text generated always as (crypt(a, b)) stored",
+    ] {
+        assert_eq!(run(session, text), "ERROR:  42P17", "{text}");
+    }
+}

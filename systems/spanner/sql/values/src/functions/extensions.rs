@@ -27,7 +27,8 @@ pub(super) fn add(all: &mut Registry) {
     all.add("hmac", "text text text: bytea, bytea bytea text: bytea", |a, _| {
         Ok(Hash::find(a[2].text())?.authenticate(a[0].bytes(), a[1].bytes()).into())
     });
-    all.define("crypt", "text text: text immutable", Body::Session);
+    // It is immutable in PostgreSQL, but no session computes an index or a generated column.
+    all.define("crypt", "text text: text stable", Body::Session);
     all.define("gen_salt", "text: text volatile, text int4: text volatile", Body::Session);
     all.define("gen_random_bytes", "int4: bytea volatile", Body::Session);
     all.add("uuid_generate_v3", "uuid text: uuid", |a, _| name_based_uuid(a, "md5", 3));
