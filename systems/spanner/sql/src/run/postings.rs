@@ -6,7 +6,7 @@
 
 use bytes::Bytes;
 use spanner_keys::Lock;
-use spanner_values::{Result, Value};
+use spanner_values::{Result, Value, fail};
 
 use super::rows::{Pass, pure};
 use super::scan::is_data_error;
@@ -15,6 +15,10 @@ use crate::INDEX_PREFIX_BYTES;
 use crate::catalog::index_prefix;
 use crate::logical::{IndexRule, Rules};
 use crate::store::Mode;
+
+/// The most bytes of the keys that a row has in one index. Each repeats the row's key, so they can
+/// be a thousand times as large as the row.
+const MAX_POSTING_BYTES: usize = 128 << 20;
 
 /// A version of a row with its key, if there is one.
 type Version<'a> = Option<(&'a Bytes, &'a [Value])>;
@@ -47,11 +51,20 @@ impl SessionState {
         {
             return Ok(keys);
         }
+        let mut bytes = 0;
         for (place, (expr, class)) in index.keys.iter().zip(&index.classes).enumerate() {
             let Some(class) = class else { continue };
             for term in class.terms(&value_of(expr)?) {
                 let mut key = term_prefix(rules.table.oid, index, place, &term);
                 key.extend_from_slice(&row_key[INDEX_PREFIX_BYTES..]);
+                bytes += key.len();
+                if bytes > MAX_POSTING_BYTES {
+                    fail!(
+                        LIMIT_EXCEEDED,
+                        "a row may have at most {MAX_POSTING_BYTES} bytes in index \"{}\"",
+                        index.name
+                    );
+                }
                 keys.push(key.into());
             }
         }

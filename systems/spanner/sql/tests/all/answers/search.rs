@@ -344,3 +344,11 @@ fn crypt_is_refused_where_no_session_could_run_it() {
         assert_eq!(run(session, text), "ERROR:  42P17", "{text}");
     }
 }
+
+#[test]
+fn a_row_with_too_many_bytes_of_entries_is_refused() {
+    let session = &mut connect(&Database::new(Arc::new(TestMap::default()), Limits::default()));
+    run(session, "create table t (k text primary key, a int[]); create index on t using gin (a)");
+    let row = "select repeat('k', 2600), array_agg(g) from generate_series(1, 60000) g";
+    assert_eq!(run(session, &format!("insert into t {row}")), "ERROR:  54000");
+}
