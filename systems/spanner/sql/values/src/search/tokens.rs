@@ -51,11 +51,14 @@ enum PathState {
     TwoDots,
 }
 
+#[derive(Default)]
 struct Tokens<'a> {
     text: &'a str,
     next: usize,
-    /// The parts of the last token.
+    /// The parts of the last token, if that is a URL.
     parts: VecDeque<Token<'a>>,
+    /// The rest of the last compound, which may have millions of parts.
+    compound: &'a str,
     /// Whether it is within `<script>` or `<style>`, whose text is blank.
     is_in_script: bool,
     steps: Steps,
@@ -70,8 +73,7 @@ impl Kind {
 
 /// Returns the tokens of a text, without the words that are too long.
 pub(super) fn tokens(text: &str) -> impl Iterator<Item = Result<Token<'_>>> {
-    let parts = VecDeque::new();
-    let mut all = Tokens { text, next: 0, parts, is_in_script: false, steps: Steps::default() };
+    let mut all = Tokens { text, ..Tokens::default() };
     std::iter::from_fn(move || all.next_token().transpose())
 }
 
@@ -81,6 +83,7 @@ impl<'a> Tokens<'a> {
             self.steps.take(1)?;
             let token = match self.parts.pop_front() {
                 Some(part) => part,
+                None if !self.compound.is_empty() => self.part_of_compound(),
                 None if self.next == self.text.len() => return Ok(None),
                 None => self.advance(),
             };
@@ -88,6 +91,16 @@ impl<'a> Tokens<'a> {
                 return Ok(Some(token));
             }
         }
+    }
+
+    fn part_of_compound(&mut self) -> Token<'a> {
+        let (kind, end) = match self.compound.find('-') {
+            Some(0) => (Kind::Blank, 1),
+            hyphen => (Kind::Word, hyphen.unwrap_or(self.compound.len())),
+        };
+        let (text, rest) = self.compound.split_at(end);
+        self.compound = rest;
+        Token { kind, text }
     }
 
     fn advance(&mut self) -> Token<'a> {
@@ -102,14 +115,11 @@ impl<'a> Tokens<'a> {
                 self.parts.push_back(Token { kind: Kind::Path, text: path });
             }
             Kind::Compound => {
-                let hyphen = Token { kind: Kind::Blank, text: "-" };
-                let parts = text.split('-').map(|text| Token { kind: Kind::Word, text });
-                self.parts.extend(parts.flat_map(|part| [hyphen, part]).skip(1));
                 // A hyphen after it is no sign of a number.
                 if self.byte(end) == b'-' && self.skip(end + 1, is_in_word) > end + 1 {
-                    self.parts.push_back(hyphen);
                     self.next += 1;
                 }
+                self.compound = &self.text[start..self.next];
             }
             _ => {}
         }
