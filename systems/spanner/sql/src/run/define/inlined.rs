@@ -1,5 +1,6 @@
 //! Keeps the functions that indexes and generated columns call from changing their results.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use spanner_values::{Error, Expr, Result, Volatility, quote_name};
@@ -15,9 +16,13 @@ impl Context {
         let names = self.namespace().stored();
         let before = Namespace::of_stored_texts(before, names.scope.database);
         let is_candidate = |it: &Routine| it.declared_volatility() == Volatility::Immutable;
+        // Most tables have no call, so each definition passes over them at most once.
+        let callers =
+            LazyCell::new(|| Vec::from_iter(names.tables().filter(|it| may_compute_with(it, "("))));
         for (object, _) in before.routines().filter(|(_, it)| is_candidate(it)) {
             let Some(current) = names.catalog.object(object.oid) else { continue };
-            for table in names.tables().filter(|it| may_compute_with(it, &current.name)) {
+            let call = quote_name(&current.name) + "(";
+            for table in callers.iter().filter(|it| may_compute_with(it, &call)) {
                 let is_same = inlined_body(&before, object) == inlined_body(&names, current);
                 let is_old = before.catalog.table(table.oid).is_ok_and(|it| Arc::ptr_eq(it, table));
                 if is_same && is_old {
@@ -51,10 +56,9 @@ impl Context {
     }
 }
 
-/// Returns whether an index or a generated column of a table may call a function with a name.
-fn may_compute_with(table: &Table, name: &str) -> bool {
-    let call = quote_name(name) + "(";
-    let has_call = |text: &String| text.contains(&call);
+/// Returns whether an index or a generated column of a table has the text of a call.
+fn may_compute_with(table: &Table, call: &str) -> bool {
+    let has_call = |text: &String| text.contains(call);
     let is_in_index = |index: &Index| {
         index.predicate.as_ref().is_some_and(has_call)
             || index.keys.iter().any(|it| matches!(&it.0, Key::Expression(text) if has_call(text)))
