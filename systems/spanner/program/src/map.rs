@@ -1,5 +1,6 @@
 //! The ranges of a running node, as the map that SQL calls.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use model::{Moment, NodeId};
@@ -23,6 +24,9 @@ const READING_INTERVAL: Duration = Duration::from_millis(200);
 const MD5_PASSWORD_BYTES: usize = 35;
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// A call of the generator takes about a microsecond, for this many bytes as for eight.
+const RANDOM_BYTES: usize = 512;
 
 /// The ranges, through the queue of the node's event loop.
 pub struct Ranges {
@@ -103,8 +107,7 @@ impl Map for Ranges {
     }
 
     fn random(&self) -> u64 {
-        // Salts and tokens are made of these bits.
-        u64::from_ne_bytes(crate::scram::random())
+        random_number()
     }
 
     fn sleep(&self, time: Duration) -> Task<'_, ()> {
@@ -132,4 +135,17 @@ pub async fn pass_machine_time(node: Handle<StoredNode>) {
         }
         tokio::time::sleep(READING_INTERVAL).await;
     }
+}
+
+/// Returns bits from the cryptographic generator, since salts and tokens are made of them.
+fn random_number() -> u64 {
+    thread_local! {
+        static UNUSED: RefCell<Vec<[u8; 8]>> = const { RefCell::new(Vec::new()) };
+    }
+    UNUSED.with_borrow_mut(|unused| {
+        if unused.is_empty() {
+            unused.extend(crate::scram::random::<RANDOM_BYTES>().as_chunks::<8>().0);
+        }
+        u64::from_ne_bytes(unused.pop().expect("It was just filled."))
+    })
 }
