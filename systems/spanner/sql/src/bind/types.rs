@@ -277,6 +277,10 @@ pub struct Overload {
 
 /// Chooses among the overloads of a function or an operator (sections 10.2 and 10.3).
 pub fn choose(name: &str, given: &[Type]) -> Result<Overload> {
+    if name == "unnest" && given == [Type::Unknown] {
+        // No array of an unknown type is a candidate, so it would be read as a `tsvector`.
+        fail!(AMBIGUOUS_FUNCTION, "{} is not unique", signature(name, given));
+    }
     let mut all: Vec<Overload> =
         spanner_values::overloads(name).iter().filter_map(|it| instantiate(it, given)).collect();
     let count = |it: &Overload, test: &dyn Fn(Type, Type) -> bool| {
