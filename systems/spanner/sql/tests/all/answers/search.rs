@@ -332,3 +332,23 @@ fn input_past_a_limit_of_text_search_is_refused() {
         assert_eq!(run(session, &format!("select {text}")), answer, "{text}");
     }
 }
+
+#[test]
+fn crypt_is_refused_where_no_session_could_run_it() {
+    let session = &mut node(&Arc::default());
+    run(session, "create extension pgcrypto; create table t (a text, b text)");
+    for text in [
+        "create index on t (crypt(a, b))",
+        "alter table t add c text generated always as (crypt(a, b)) stored",
+    ] {
+        assert_eq!(run(session, text), "ERROR:  42P17", "{text}");
+    }
+}
+
+#[test]
+fn a_row_with_too_many_bytes_of_entries_is_refused() {
+    let session = &mut connect(&Database::new(Arc::new(TestMap::default()), Limits::default()));
+    run(session, "create table t (k text primary key, a int[]); create index on t using gin (a)");
+    let row = "select repeat('k', 2600), array_agg(g) from generate_series(1, 60000) g";
+    assert_eq!(run(session, &format!("insert into t {row}")), "ERROR:  54000");
+}
