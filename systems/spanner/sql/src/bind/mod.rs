@@ -22,6 +22,7 @@ mod grouped_sets;
 mod grouping;
 mod inlining;
 mod json_records;
+mod later_functions;
 mod literals;
 mod locks;
 mod matrices;

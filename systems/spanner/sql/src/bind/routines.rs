@@ -10,6 +10,7 @@ use spanner_values::{
 
 use super::Binder;
 use super::expression::fields_of;
+use super::later_functions::{hides_built_in, is_later};
 use super::types::{Overload, choose, retain_best};
 use crate::catalog::{
     Direction, Element, Object, PG_CATALOG, Routine, TRIGGER_TYPE, Table, is_collatable,
@@ -139,7 +140,8 @@ impl Binder<'_> {
         let is_settled = choose(&call.name.name, &types)
             .is_ok_and(|it| arguments.iter().zip(built_in_parameters(it)).all(is_exact));
         let is_named = |it: &Syntax| matches!(it, Syntax::Operator(symbol, ..) if symbol == "=>");
-        self.has_open_call = !is_settled || call.arguments.iter().any(is_named);
+        self.has_open_call =
+            !is_settled || is_later(&call.name.name) || call.arguments.iter().any(is_named);
     }
 
     /// Returns whether the search path decides the meaning of a call.
@@ -215,7 +217,9 @@ impl Binder<'_> {
             return true;
         }
         let Ok(built_in) = choose(name, &types) else { return false };
-        if given.iter().any(|it| it.name.is_some() || it.is_variadic) {
+        if given.iter().any(|it| it.name.is_some() || it.is_variadic)
+            || hides_built_in(name, best.routine, self.names.scope.is_stored)
+        {
             return false;
         } else if self.names.scope.is_stored {
             // A stored text has the schema of each routine whose name is also built in.

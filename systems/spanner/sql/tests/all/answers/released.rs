@@ -121,3 +121,18 @@ fn an_index_without_a_name_obeys_if_not_exists() {
     }
     assert_eq!(run(&mut session, "select count(*) from pg_indexes where tablename = 't'"), "2");
 }
+
+#[test]
+fn a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create extension pg_trgm; create extension pgcrypto");
+    for name in ["to_tsvector", "show_trgm", "gen_salt"] {
+        let body = "returns text language sql as $$ select 'own' $$";
+        let created = run(&mut session, &format!("create function {name}(text) {body}"));
+        assert_eq!(created, "CREATE FUNCTION", "{name}");
+        assert_eq!(run(&mut session, &format!("select {name}('bf')")), "own", "{name}");
+        run(&mut session, &format!("create view of_{name} as select {name}('bf')"));
+        assert_eq!(run(&mut session, &format!("table of_{name}")), "own", "{name}");
+    }
+    assert_eq!(run(&mut session, "select pg_catalog.to_tsvector('cats')"), "'cat':1");
+}
