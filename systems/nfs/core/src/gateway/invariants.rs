@@ -10,8 +10,8 @@ impl Gateway {
         let limit = self.settings.max_unstable;
         assert!(self.unstable.len() <= limit, "Too many writes are unstable.");
         assert!(
-            self.accepted.is_empty() || self.unstable.len() == limit,
-            "An accepted write waits only while too many are unstable."
+            self.accepted.is_empty() || !self.may_answer_early(),
+            "An accepted write waits only while too many are unstable or lost."
         );
         assert!(
             self.unstable.keys().all(|it| matches!(self.pending.get(it), Some(Pending::Task(_)))),
@@ -46,7 +46,7 @@ impl Gateway {
     }
 
     pub(crate) fn has_reported_loss(&self) -> bool {
-        self.errors.values().any(|error| error.reporter.is_some())
+        self.errors.values().any(|error| error.report.is_some())
     }
 
     pub(crate) fn is_awaiting_block(&self) -> bool {

@@ -56,7 +56,7 @@ pub struct Gateway {
     turns: Turns,
     /// The file and the end of each write that is answered and not durable, by ticket.
     unstable: BTreeMap<u64, (FileId, u64)>,
-    /// The writes that GFS has accepted while too many were unstable.
+    /// The writes that GFS has accepted while too many were unstable or lost.
     accepted: VecDeque<(u64, Reply)>,
     /// The number of writes that were answered and have then failed.
     losses: u64,
@@ -165,7 +165,11 @@ impl Gateway {
             (None, _) => {}
             (Some(Pending::Block), response) => self.take_block(ticket, response),
             (Some(Pending::Attributes(number)), response) => self.take_attributes(number, response),
-            (Some(Pending::Check(task)), response) => self.conclude_check(*task, response),
+            (Some(Pending::Check(task)), response) => {
+                self.conclude_check(*task, response);
+                // A COMMIT that ends here can free the room of an error.
+                self.answer_accepted();
+            }
             (Some(Pending::Mount(mount)), response) => self.advance_mount(mount, response),
             (Some(Pending::Task(task)), response) => {
                 let file = task.plan.request.file;

@@ -41,7 +41,7 @@ pub(super) struct Wait {
 
 impl Gateway {
     /// Sets the time of a monotonic clock. The driver does so before each input, and at the
-    /// [`deadline`](Gateway::deadline). Only sessions and locks depend on it.
+    /// [`deadline`](Gateway::deadline). Only sessions, locks and reported errors depend on it.
     pub fn set_time(&mut self, now: Duration) {
         self.now = self.now.max(now);
         let is_due = |(_, task): &(&u64, &Task)| task.wait.is_some_and(|wait| wait.due <= now);

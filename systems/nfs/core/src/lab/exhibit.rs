@@ -46,7 +46,7 @@ parameters! {
         /// The number of directories that the first client makes.
         mkdirs: u8 = 0,
         /// A cap on the lost writes that a gateway remembers, and on the readers that it follows.
-        max_entries: usize = usize::MAX,
+        max_entries: usize = usize::MAX => [1, 2],
     }
 }
 

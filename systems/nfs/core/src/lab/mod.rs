@@ -5,9 +5,9 @@
 //!
 //! Of version 4.1, the simulation covers only the sessions, locks, reads and writes of `nfs-locks`,
 //! and a rehearsal of open files that are removed. It does not cover ACLs, the limit on requests in
-//! flight, the port mapper, PATHCONF, MOUNT apart from MNT, or more than 4,096 lost writes that
-//! wait for a COMMIT. It leaves snapshots and the sticky and set-ID bits to the simulation of GFS,
-//! and has its own version of the steps that a GFS node takes for each request.
+//! flight, the port mapper, PATHCONF, MOUNT apart from MNT, or the expiry of errors that a COMMIT
+//! has reported. It leaves snapshots and the sticky and set-ID bits to the simulation of GFS, and
+//! has its own version of the steps that a GFS node takes for each request.
 
 mod checks;
 mod client;

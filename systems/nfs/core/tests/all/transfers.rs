@@ -1,5 +1,7 @@
 //! Unstable writes, and reading ahead.
 
+use std::time::Duration;
+
 use gfs_names::inodes::{Error, Operation};
 use nfs::exports::Exports;
 use nfs::lab::Loopback;
@@ -348,4 +350,47 @@ fn a_late_copy_of_a_write_that_has_failed_replaces_no_later_write() {
     assert_eq!(status(call(&mut it, NFSPROC3_WRITE, &unstable(&file, 0, "new"))), None);
     assert_eq!(repeat(&mut it), Some(Status::NoSpace));
     assert_eq!(read(&mut it, span(&file, 0, 3)).unwrap(), "new");
+}
+
+/// Makes an unstable write that GFS accepts and then fails. Returns the status of its answer.
+fn lose_write(it: &mut Loopback, file: &FileHandle) -> Status {
+    let (ticket, ..) = accept(it, &unstable(file, 0, "abc"));
+    it.respond(ticket, Response::Reply(Box::new(Error::NoSpace.into()), bytes::Bytes::new()));
+    xdr::decode(it.wait().unwrap()).unwrap()
+}
+
+fn commit_status(it: &mut Loopback, file: &FileHandle) -> Status {
+    call(it, NFSPROC3_COMMIT, &span(file, 0, 0))
+}
+
+#[test]
+fn a_gateway_without_room_for_an_error_answers_a_write_only_with_its_result() {
+    let (mut it, root, first) = with_file(Settings { max_entries: 1, ..Settings::default() });
+    let second = create(&mut it, place(&root, "g")).unwrap();
+    assert_eq!(lose_write(&mut it, &first), Status::Ok);
+    let status = lose_write(&mut it, &second);
+    assert_eq!(commit_status(&mut it, &first), Status::NoSpace);
+    assert_eq!(status, Status::NoSpace);
+
+    assert_eq!(commit_status(&mut it, &first), Status::Ok);
+    assert_eq!(lose_write(&mut it, &second), Status::Ok);
+}
+
+#[test]
+fn a_reported_error_gives_up_its_room_only_when_its_commit_is_old() {
+    let (mut it, root, first) = with_file(Settings { max_entries: 1, ..Settings::default() });
+    let second = create(&mut it, place(&root, "g")).unwrap();
+    lose_write(&mut it, &first);
+    it.set_time(Duration::from_secs(3600));
+    assert_eq!(lose_write(&mut it, &second), Status::NoSpace);
+    let before_commit = it.xid;
+    assert_eq!(commit_status(&mut it, &first), Status::NoSpace);
+    assert_eq!(lose_write(&mut it, &second), Status::NoSpace);
+
+    // The client has missed the reply.
+    let latest = std::mem::replace(&mut it.xid, before_commit);
+    assert_eq!(commit_status(&mut it, &first), Status::NoSpace);
+    it.xid = latest;
+    it.set_time(Duration::from_secs(7200));
+    assert_eq!(lose_write(&mut it, &second), Status::Ok);
 }
