@@ -209,9 +209,24 @@ impl Run {
         }
         let (_, reads) = self.last_reads.as_mut().filter(|(at, _)| *at <= now)?;
         let (node, request) = (nodes.intersection(self.core).iter().next()?, reads.pop()?);
-        let id = FINAL + self.earlier_reads + reads.len() as u64;
+        let id = FINAL + self.sent_reads;
         self.sent_reads += 1;
+        if matches!(request.action, Action::Keys { .. }) {
+            self.pending.insert(id, request.clone());
+        }
         Some((node, Order::Call(id, Call::Execute(request.into()))))
+    }
+
+    /// Repeats a final listing that was told to try again. Unlike a read of one key, it needs a
+    /// whole round of anti-entropy, which can outlast a request while the nodes have a backlog.
+    fn repeat_listing(&mut self, id: u64, now: u64) {
+        if id >= FINAL + self.earlier_reads
+            && let Some(listing) = self.pending.remove(&id)
+            && let Some((due, reads)) = &mut self.last_reads
+        {
+            *due = now;
+            reads.push(listing);
+        }
     }
 
     /// Returns the reads at the end of the run.
@@ -316,6 +331,10 @@ impl Clients<Order, Output<Reply>> for Run {
                     self.retraction = Some((*node, request));
                 }
             }
+            InterfaceEvent::Indication(
+                _,
+                Output::Reply { id, reply: Reply::Outcome(Err(Failure::Incomplete)) },
+            ) => self.repeat_listing(*id, now),
             InterfaceEvent::Indication(_, Output::Reply { id, reply: Reply::Members(result) }) => {
                 self.operator.observe(*id, result);
             }
