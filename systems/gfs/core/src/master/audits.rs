@@ -29,13 +29,17 @@ pub(super) struct Audits {
     /// The last salvage of each chunk that has had one lately: its holders, and the tick from which
     /// they are asked again.
     tried: BTreeMap<ChunkId, (Vec<NodeId>, Ticks)>,
+    /// The number of audits that have begun.
+    begun: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Audit {
     goal: Goal,
     version: Version,
-    /// The tick of its start, which is also the number of its attempt.
+    /// An attempt that no other audit has, so a late verdict of an earlier one never counts.
+    attempt: Attempt,
+    /// The tick of its start.
     began: Ticks,
     verdicts: BTreeMap<NodeId, Option<Verdict>>,
 }
@@ -62,20 +66,12 @@ impl Audits {
         self.running.retain(|_, audit| !audit.verdicts.contains_key(&server));
         self.tried.retain(|_, (holders, _)| !holders.contains(&server));
     }
-
-    fn begin(&mut self, id: ChunkId, goal: Goal, servers: &[NodeId], cx: &mut Context<'_>) {
-        let Some(Chunk { version, .. }) = cx.metadata.table.chunk(id) else { return };
-        let verdicts = servers.iter().map(|server| (*server, None)).collect();
-        let audit = Audit { goal, version, began: cx.now, verdicts };
-        audit.send(id, cx);
-        self.running.insert(id, audit);
-    }
 }
 
 impl Audit {
     fn send(&self, chunk: ChunkId, cx: &mut Context<'_>) {
         for server in self.servers_with(None) {
-            cx.tell(server, ToChunkserver::Verify(cx.attempt(self.began), chunk, self.version));
+            cx.tell(server, ToChunkserver::Verify(self.attempt, chunk, self.version));
         }
     }
 
@@ -103,7 +99,7 @@ impl Master {
         if cx.is(Mutant::UnverifiedTrim) {
             return self.finish_trim(id, kept, cx);
         }
-        self.audits.begin(id, Goal::Trim, &kept, cx);
+        self.begin_audit(id, Goal::Trim, &kept, cx);
     }
 
     /// Verifies the replicas of a chunk if all of them count as damaged. Those that pass are used
@@ -118,8 +114,19 @@ impl Master {
         let has_room =
             !self.audits.is_running(id) && self.audits.count() < cx.settings.capacity(MAX_AUDITS);
         if has_room && !was_tried && self.knows_holders(id, cx) {
-            self.audits.begin(id, Goal::Salvage, &holders.damaged, cx);
+            self.begin_audit(id, Goal::Salvage, &holders.damaged, cx);
         }
+    }
+
+    fn begin_audit(&mut self, id: ChunkId, goal: Goal, servers: &[NodeId], cx: &mut Context<'_>) {
+        let Some(Chunk { version, .. }) = cx.metadata.table.chunk(id) else { return };
+        self.audits.begun += 1;
+        // The node may have been the master of an earlier epoch too.
+        let attempt = cx.attempt((u64::from(self.last.epoch) << u32::BITS) + self.audits.begun);
+        let verdicts = servers.iter().map(|server| (*server, None)).collect();
+        let audit = Audit { goal, version, attempt, began: cx.now, verdicts };
+        audit.send(id, cx);
+        self.audits.running.insert(id, audit);
     }
 
     pub(super) fn watch_audits(&mut self, cx: &mut Context<'_>) {
@@ -142,7 +149,7 @@ impl Master {
         cx: &mut Context<'_>,
     ) {
         let Some(mut audit) = self.audits.running.remove(&id) else { return };
-        if attempt == cx.attempt(audit.began) {
+        if attempt == audit.attempt {
             audit.verdicts.entry(from).and_modify(|it| *it = Some(verdict));
         }
         if audit.verdicts.values().any(Option::is_none) {

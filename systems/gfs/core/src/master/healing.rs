@@ -21,7 +21,7 @@ use crate::settings::{LEAST_REPLICAS, Ticks};
 /// The number of copies that one chunkserver receives at a time.
 const COPIES_PER_SERVER: usize = 2;
 
-/// The number of chunks in the queue. It drops the least endangered, and the next pass finds them.
+/// The number of chunks in the queue. It drops those that rank last, and the next pass finds them.
 const MAX_QUEUED: usize = 100_000;
 
 /// The number of offers and audits from which no surplus is dropped, and of copies from which none
@@ -38,8 +38,8 @@ const SAMPLED_TARGETS: usize = 16;
 pub(super) struct Healing {
     /// The next chunk to examine.
     cursor: ChunkId,
-    /// The chunks that need a copy, by their number of sound replicas.
-    queue: BTreeSet<(usize, ChunkId)>,
+    /// The chunks that need a copy.
+    queue: BTreeSet<(Rank, ChunkId)>,
     /// The chunks whose surplus waits for the end of other offers and audits.
     surplus: BTreeSet<ChunkId>,
     /// The chunks whose copy has failed, with the tick of the next try.
@@ -55,6 +55,15 @@ pub(super) struct Healing {
     /// The master's last version at the beginning of this repair delay, and of the one before it.
     recent_version: Version,
     settled_version: Version,
+}
+
+/// The position of a chunk in the queue. The lowest is copied first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+struct Rank {
+    /// Whether no copy could begin when it was queued. Such chunks return with every pass, and
+    /// often have the fewest replicas, so they would keep all others out of a full queue.
+    is_blocked: bool,
+    replicas: usize,
 }
 
 /// A copy that runs.
@@ -235,7 +244,11 @@ impl Master {
     fn enqueue(&mut self, id: ChunkId, chunk: Chunk, holders: &Holders, cx: &Context<'_>) -> bool {
         let lacks = self.staying(holders, cx).len() < self.wanted(chunk, cx);
         if lacks {
-            self.healing.queue.insert((holders.sound.len() + holders.silent.len(), id));
+            let target = self.target_of_repair(chunk, holders, self.candidates(cx), cx);
+            let can_begin = target.is_some_and(|target| self.can_copy(id, holders, target));
+            let is_blocked = self.is_busy(id) || !can_begin;
+            let replicas = holders.sound.len() + holders.silent.len();
+            self.healing.queue.insert((Rank { is_blocked, replicas }, id));
             if self.healing.queue.len() > cx.settings.capacity(MAX_QUEUED) {
                 self.healing.queue.pop_last();
             }
@@ -252,23 +265,34 @@ impl Master {
                 break;
             }
             let Some((rank, id)) = self.healing.queue.pop_first() else { break };
+            let Some(chunk) = cx.metadata.table.chunk(id) else { continue };
             let holders = self.holders(id, cx);
-            let (staying, chunk) = (self.staying(&holders, cx), cx.metadata.table.chunk(id));
-            let wanted = chunk.map_or(0, |chunk| self.wanted(chunk, cx));
-            if self.is_busy(id) || staying.len() >= wanted {
+            if self.is_busy(id) || self.staying(&holders, cx).len() >= self.wanted(chunk, cx) {
                 continue;
             }
-            let spares_slow = chunk.is_some_and(|chunk| self.spares_slow_disks(chunk, &holders));
-            let fits = |node: &NodeId| !spares_slow || self.servers[node].slow_until <= cx.now;
-            let all = self.candidates(cx).filter(fits);
-            let has_candidate = self.best_apart(&staying, wanted, all, cx).is_some();
-            match self.best_apart(&staying, wanted, idle.into_iter().filter(fits), cx) {
+            let all = self.candidates(cx);
+            let has_candidate = self.target_of_repair(chunk, &holders, all, cx).is_some();
+            match self.target_of_repair(chunk, &holders, idle.into_iter(), cx) {
                 Some(target) => self.copy(id, &holders, target, None, cx),
                 None if has_candidate => later.push((rank, id)),
                 None => {}
             }
         }
         self.healing.queue.extend(later);
+    }
+
+    /// Returns the candidate that should get the next replica of a chunk.
+    fn target_of_repair(
+        &self,
+        chunk: Chunk,
+        holders: &Holders,
+        candidates: impl Iterator<Item = NodeId>,
+        cx: &Context<'_>,
+    ) -> Option<NodeId> {
+        let spares_slow = self.spares_slow_disks(chunk, holders);
+        let fits = |node: &NodeId| !spares_slow || self.servers[node].slow_until <= cx.now;
+        let staying = self.staying(holders, cx);
+        self.best_apart(&staying, self.wanted(chunk, cx), candidates.filter(fits), cx)
     }
 
     /// Returns whether a chunk is not copied to a slow disk yet. The copy stops its writers, and
@@ -346,6 +370,14 @@ impl Master {
         }
     }
 
+    /// Returns whether a copy to this target has a source, and waits for no pause or salvage.
+    fn can_copy(&self, id: ChunkId, holders: &Holders, target: NodeId) -> bool {
+        let awaits_salvage = holders.sound.is_empty() && self.audits.is_running(id);
+        holders.sound.iter().chain(&holders.damaged).any(|source| *source != target)
+            && !self.healing.postponed.contains_key(&id)
+            && !awaits_salvage
+    }
+
     fn copy(
         &mut self,
         id: ChunkId,
@@ -354,14 +386,11 @@ impl Master {
         replaces: Option<NodeId>,
         cx: &mut Context<'_>,
     ) {
-        let mut sources = [&holders.sound[..], &holders.damaged].concat();
         let Some(Chunk { version, .. }) = cx.metadata.table.chunk(id) else { return };
-        if sources.iter().all(|source| *source == target)
-            || self.healing.postponed.contains_key(&id)
-            || (holders.sound.is_empty() && self.audits.is_running(id))
-        {
+        if !self.can_copy(id, holders, target) {
             return;
         }
+        let mut sources = [&holders.sound[..], &holders.damaged].concat();
         let sound = holders.sound.len();
         sources[..sound].rotate_left(id as usize % sound.max(1));
         assert!(!self.is_busy(id), "A chunk has one offer or copy at a time.");

@@ -122,6 +122,11 @@ impl Network {
         self.packets.extend(self.held.extract_if(.., arrives));
     }
 
+    /// Runs until so many packets wait, and all others have arrived.
+    pub fn run_until_held(&mut self, count: usize) {
+        self.run_until(|network| network.held.len() >= count && network.packets.is_empty());
+    }
+
     /// Runs until a condition holds.
     #[track_caller]
     pub fn run_until(&mut self, holds: impl Fn(&Network) -> bool) {

@@ -5,6 +5,8 @@ use std::time::Duration;
 use exhibit::Lab;
 use files::Image;
 use gfs::lab::{Action, Answer, Change, Server};
+use gfs::message::{Message, ToMaster};
+use model::Process;
 
 use crate::network::Network;
 
@@ -87,4 +89,52 @@ fn a_new_master_says_that_it_has_not_counted_the_replicas_yet() {
     assert!(network.gauge(master, "uncounted_chunks") > 0);
     network.run_until(|network| network.gauge(master, "endangered_chunks") > 0);
     assert_eq!(network.gauge(master, "uncounted_chunks"), 0);
+}
+
+#[test]
+fn chunks_that_cannot_be_copied_do_not_keep_others_out_of_a_full_queue() {
+    let mut lab = Lab::<Server>::new(4);
+    lab.own.replication = 2;
+    lab.own.max_entries = 2;
+    let mut network = Network::of(lab);
+    network.call(1, stream(12 * 32));
+    network.run_for(500);
+    let survivors = network.gauge(0, "replicas");
+    assert!((1..=10).contains(&survivors), "{survivors} of 12 chunks keep a replica");
+    for node in 1..4 {
+        network.restart(node, Image::new());
+    }
+    network.run_until(|network| {
+        (0..4).map(|node| network.gauge(node, "replicas")).sum::<i64>() == 2 * survivors
+    });
+}
+
+/// Lets each of three nodes tell the master that its replica of the first chunk is damaged.
+fn report_damage(network: &mut Network) {
+    type Packet = <Server as Process>::Message;
+    for node in 0..3 {
+        let report = Message::Master(ToMaster::Damaged(1));
+        network.forge(node, 0, Packet::Node(gfs::node::Message::Chunks(report)));
+    }
+}
+
+#[test]
+fn the_verdicts_of_an_audit_do_not_count_for_the_next_one_in_the_same_tick() {
+    let mut network = Network::new(None);
+    // The write and the first audit together take less than a tick.
+    network.call(0, stream(2));
+    network.holds = |packet| packet.contains(" Verified ");
+    network.duplicates = true;
+    report_damage(&mut network);
+    network.run_until_held(2);
+
+    network.duplicates = false;
+    network.holds = |packet| packet.contains(" Verif");
+    report_damage(&mut network);
+    // Only the duplicates could now make the master believe in the replicas of n1 and n2.
+    network.hold_only(|packet| {
+        [" Verify ", " Inventory", " Copy "].iter().any(|name| packet.contains(name))
+    });
+    network.run_for(400);
+    assert_eq!(network.gauge(0, "endangered_chunks"), 1);
 }

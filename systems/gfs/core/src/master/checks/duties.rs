@@ -16,7 +16,7 @@ use crate::metadata::Chunk;
 use crate::settings::Ticks;
 use crate::witness::{Cause, Checked, Step, require};
 
-/// The smallest page and queue with which chunks that cannot be copied never hold up the others.
+/// The smallest page with which the chunks that cannot be copied never hold up the others.
 const LEAST_PAGE: usize = 16;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -56,8 +56,7 @@ impl Duties {
         let mut servers = master.servers.values();
         let has_dead = servers.clone().any(|it| is_dead(it, cx));
         let is_known = servers.all(|it| it.is_reported() || is_dead(it, cx));
-        let is_cramped = cx.settings.capacity(cx.settings.page) < LEAST_PAGE;
-        if !has_dead || !is_known || !master.copies.is_empty() || is_cramped {
+        if !has_dead || !is_known || !master.copies.is_empty() || cx.settings.page < LEAST_PAGE {
             return Ok(());
         }
         let pass = cx.settings.retry + cx.metadata.table.totals.chunks / cx.settings.page as u64;
