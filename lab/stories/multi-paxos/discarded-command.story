@@ -82,7 +82,7 @@ n1 waits to send n1 P1b ballot=7
 n1 sends n0 P1a ballot=7 decided=1
 n1 sends n2 P1a ballot=7 decided=1
 n2 outputs term 7 has no known leader
-n2 sets scout 500ms..1s
+n2 sets scout 1s..2s
 n2 saves Promised 7
 n2 waits to send n1 P1b ballot=7
 n2 sends n1 P1b ballot=7

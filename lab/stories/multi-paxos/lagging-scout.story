@@ -81,7 +81,7 @@ n1 saves Promised 8
 fire n1 scout
 settle
 ---
-n1 sets scout 500ms..1s
+n1 sets scout 1s..2s
 n1 outputs term 10 has no known leader
 n1 saves Promised 10
 n1 waits to send n0 P1a ballot=10 decided=1
@@ -90,7 +90,7 @@ n1 waits to send n1 P1b ballot=10
 n1 sends n0 P1a ballot=10 decided=1
 n1 sends n2 P1a ballot=10 decided=1
 n2 outputs term 10 has no known leader
-n2 sets scout 500ms..1s
+n2 sets scout 2s..4s
 n2 saves Promised 10
 n2 waits to send n1 P1b ballot=10
 n2 sends n1 P1b ballot=10
