@@ -259,6 +259,11 @@ pub trait Replication: 'static {
     /// Returns what the connections of a running node call.
     fn state(&self, node: Handle<Self::Process>, own: &Member, config: &Config) -> Self::State;
 
+    /// Learns the value of `--max-clients`, before the first client is served.
+    fn note_max_clients(max_clients: usize, state: &Self::State) {
+        let _ = (max_clients, state);
+    }
+
     /// Takes a question whose connection the system keeps, and returns any other. It sees the
     /// platform's own questions first, so that it can refuse them, and must otherwise return them.
     fn adopt(question: Question, state: &Self::State) -> Option<Question> {

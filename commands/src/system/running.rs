@@ -95,6 +95,7 @@ impl Setup {
             std::future::pending().await
         };
         let state = replication.state(handle.clone(), own, config);
+        S::Replication::note_max_clients(self.max_clients, &state);
         let mut serving = Box::pin(serve_clients(system, client_port, &handle, &state));
         let console =
             Admin::new(description, handle.clone(), self.content(system, &handle, &state));

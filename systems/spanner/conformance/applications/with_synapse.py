@@ -27,7 +27,8 @@ CONFIGURATION = {
             "resources": [{"names": ["client"]}],
         }
     ],
-    "database": {"name": "psycopg2", "args": {"dbname": "synapse"}},
+    # Synapse asks for the locale C. C.UTF-8 sorts in the same way.
+    "database": {"name": "psycopg2", "allow_unsafe_locale": True, "args": {"dbname": "synapse"}},
     "report_stats": False,
     "trusted_key_servers": [],
     "federation_domain_whitelist": [],
@@ -42,7 +43,7 @@ CONFIGURATION = {
     "rc_registration": NO_LIMIT,
 }
 COMMAND = [f"{os.environ['INSTALLED']}/bin/synapse_homeserver", "--config-path=homeserver.yaml"]
-DATABASE_OPTIONS = "ENCODING 'UTF8' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0"
+DATABASE_OPTIONS = "ENCODING 'UTF8' LC_COLLATE 'C' TEMPLATE template0"
 
 
 def call(token: str, method: str, path: str, **body):

@@ -1,6 +1,7 @@
 //! What the connections of a node share.
 
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -40,6 +41,8 @@ pub struct Front {
     pub sessions: Sessions,
     /// The latencies of statements.
     pub durations: Arc<Histogram>,
+    /// The value of `--max-clients`, which sessions show as `max_connections`.
+    pub(crate) max_clients: AtomicUsize,
     ranges: Arc<Ranges>,
     buffers: Buffers,
     /// The long answers about sessions, which must not displace the steps of a backup.
@@ -70,6 +73,7 @@ impl Front {
             database,
             sessions: Sessions::new(config.me),
             durations: Arc::default(),
+            max_clients: AtomicUsize::default(),
             ranges,
             buffers: Buffers::default(),
             answers: Buffers::default(),

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use commands::failure::Failure;
 use commands::system::{
@@ -220,6 +221,10 @@ impl Replication for Sharding {
         tokio::spawn(flags.access.clone().migrate_users(front.database.clone()));
         let threads = ClientThreads::start(flags.client_threads(), spanner_sql::STACK_BYTES);
         Running { threads, flags, front }
+    }
+
+    fn note_max_clients(max_clients: usize, running: &Running) {
+        running.front.max_clients.store(max_clients, Ordering::Relaxed);
     }
 
     fn adopt(question: Question, running: &Running) -> Option<Question> {

@@ -143,7 +143,8 @@ async fn run_session(
     output: &mut Output,
 ) -> End {
     let mut registration = front.sessions.register();
-    let session = match connect(startup, registration.key.session, addresses, flags, accounts) {
+    let number = registration.key.session;
+    let session = match connect(startup, number, addresses, flags, front, accounts) {
         Ok(session) => session,
         Err(error) => return End::Fatal(error),
     };
@@ -169,6 +170,7 @@ fn connect(
     number: i32,
     [client, server]: [SocketAddr; 2],
     flags: &Spanner,
+    front: &Front,
     accounts: Accounts,
 ) -> Result<Session, Error> {
     let mut parameters = startup.all_settings().map_err(|word| {
@@ -181,6 +183,8 @@ fn connect(
     parameters.splice(..0, own.map(|(name, value)| (name.into(), value.clone())));
     let isolation = flags.default_transaction_isolation().into();
     parameters.insert(0, ("synod.default.default_transaction_isolation".into(), isolation));
+    let max_clients = front.max_clients.load(std::sync::atomic::Ordering::Relaxed);
+    parameters.push(("synod.max_clients".into(), max_clients.to_string()));
     parameters.push(("synod.process_id".into(), number.to_string()));
     parameters.push(("synod.client_address".into(), client.to_string()));
     parameters.push(("synod.server_address".into(), server.to_string()));

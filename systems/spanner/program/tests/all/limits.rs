@@ -18,6 +18,7 @@ const TABLE: &str =
 fn a_limit_refuses_the_message_or_the_client_that_exceeds_it() {
     let cluster = cluster(1, &["--max-message-bytes=2000", "--max-clients=1"]);
     let mut client = Client::new(&cluster.endpoint(0));
+    assert_eq!(client.rows("SHOW max_connections"), "1");
     let padded = |length: usize| format!("SELECT 1{}", " ".repeat(length - 9));
     assert_eq!(client.rows(&padded(2000)), "1");
     assert_eq!(client.query(&padded(2001)).responses(), "E:54000 Z:I");

@@ -90,6 +90,7 @@ const OBEYED: &[Definition] = &[
     ("lc_numeric", "C", Kind::Only),
     ("lc_time", "C", Kind::Only),
     ("lock_timeout", "0", TIMEOUT),
+    ("max_connections", "100", Kind::Fixed),
     ("max_identifier_length", "63", Kind::Fixed),
     ("max_index_keys", "32", Kind::Fixed),
     ("max_prepared_transactions", "0", Kind::Fixed),

@@ -101,6 +101,9 @@ impl Settings {
                 "user" => user = value,
                 "database" => values.database.clone_from(value),
                 "synod.process_id" => values.process_id = value.parse().unwrap_or(0),
+                "synod.max_clients" => {
+                    values.store("max_connections", value.clone(), Source::Server)?;
+                }
                 "synod.client_address" => values.client_address = value.parse().ok(),
                 "synod.server_address" => values.server_address = value.parse().ok(),
                 "replication" if parse_bool(value) == Some(false) => {}

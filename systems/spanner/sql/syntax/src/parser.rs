@@ -225,6 +225,8 @@ impl<'a> Parser<'a> {
             Token::Word(it) | Token::Operator(it) | Token::Punctuation(it) => {
                 it.eq_ignore_ascii_case(word)
             }
+            // This is a name, and no keyword.
+            Token::Quoted(it) => word == "pg_catalog" && it == word,
             _ => false,
         }
     }

@@ -143,3 +143,10 @@ fn a_binary_array_of_a_domain_names_the_domain() {
         assert!(has_header(rows), "{text}");
     }
 }
+
+#[test]
+fn the_schema_of_a_built_in_type_or_collation_may_have_quotes() {
+    let mut session = node(&Arc::default());
+    let query = r#"select '1'::"pg_catalog"."int4", 'a' collate "pg_catalog"."C""#;
+    assert_eq!(run(&mut session, query), "1|a");
+}
