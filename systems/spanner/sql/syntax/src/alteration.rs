@@ -1,6 +1,6 @@
 //! ALTER.
 
-use spanner_values::Result;
+use spanner_values::{Result, fail};
 
 use crate::ast::*;
 use crate::lexer::Token;
@@ -197,6 +197,16 @@ impl Parser<'_> {
             Alteration::DropIdentity { column, is_optional: self.eat("if exists") }
         } else if self.eat("drop expression") {
             Alteration::DropExpression { column, is_optional: self.eat("if exists") }
+        } else if self.eat("set statistics") {
+            self.integer()?;
+            Alteration::SetStatistics(column)
+        } else if self.is("set (") && self.eat("set") || self.eat("reset") {
+            for (name, _) in self.storage_parameters()? {
+                if !["n_distinct", "n_distinct_inherited"].contains(&name.as_str()) {
+                    fail!(INVALID_PARAMETER, "unrecognized parameter \"{name}\"");
+                }
+            }
+            Alteration::SetStatistics(column)
         } else {
             self.identity_alteration(column)?
         })

@@ -490,3 +490,18 @@ fn all_nodes_know_a_login_token_until_it_is_an_hour_old() {
     map.is_down.store(true, SeqCst);
     assert_eq!(wait(one.claim_token(10_000, [2; 16])).map_err(|it| it.code), Err("57P03"));
 }
+
+#[test]
+fn a_hint_for_the_statistics_of_a_column_gives_a_warning() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int)");
+    for (clause, answer) in [
+        ("a set (n_distinct = -0.02)", "WARNING:  01000\nALTER TABLE"),
+        ("a reset (n_distinct)", "WARNING:  01000\nALTER TABLE"),
+        ("a set statistics 1000", "WARNING:  01000\nALTER TABLE"),
+        ("a set (colour = 1)", "ERROR:  22023"),
+        ("b set statistics 1", "ERROR:  42703"),
+    ] {
+        assert_eq!(run(&mut session, &format!("alter table t alter {clause}")), answer, "{clause}");
+    }
+}

@@ -65,6 +65,11 @@ impl Context {
             Alteration::DropExpression { column, is_optional } => {
                 self.drop_generation(table, table.column(column)?, *is_optional)
             }
+            Alteration::SetStatistics(name) => {
+                table.column(name)?;
+                self.warn(code::WARNING, "a hint for the statistics has no effect".into());
+                Ok(())
+            }
             _ => self.set_table_option(table.oid, alteration),
         }
     }

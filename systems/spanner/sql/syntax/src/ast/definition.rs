@@ -353,6 +353,8 @@ pub enum Alteration {
     SetOwner(RoleName),
     SetSchema(String),
     SetParameters(StorageParameters),
+    /// A hint for the statistics of a column.
+    SetStatistics(String),
     SetUnlogged(bool),
     SetRowSecurity(bool),
     /// ON COMMIT of a new table.
