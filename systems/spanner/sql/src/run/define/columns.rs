@@ -67,7 +67,7 @@ impl Context {
             }
             Alteration::SetStatistics(name) => {
                 table.column(name)?;
-                self.warn(code::WARNING, "a hint for the statistics has no effect".into());
+                self.warn(code::WARNING, "a hint for the statistics has no effect");
                 Ok(())
             }
             _ => self.set_table_option(table.oid, alteration),
