@@ -1,11 +1,11 @@
 //! The names of the types and functions that users add.
 
 use spanner_syntax::ast::{self, Name, UserType};
-use spanner_values::{Error, Expr, Function, Result, Type, code, fail};
+use spanner_values::{Columns, Error, Expr, Function, Identity, Result, Type, code, fail};
 
 use super::Binder;
 use super::literals::NameUse;
-use crate::catalog::{Declared, Kind, TRIGRAMS, TypeOid};
+use crate::catalog::{Declared, Kind, RowType, TRIGRAMS, TypeOid};
 use crate::logical::Typed;
 
 /// The functions of each extension, and whether they work.
@@ -82,6 +82,9 @@ impl Binder<'_> {
                 if typed.declared == row_type {
                     // It stays NULL where an outer join has found no row.
                     return Ok(typed);
+                } else if let (true, Some(oid)) = (typed.ty.is_string(), row_type) {
+                    let parsed = self.parsed_row(typed, &row, oid)?;
+                    return Ok(Typed::new(parsed, ty).declared_as(row_type));
                 } else if typed.ty == ty || typed.ty == Type::Unknown {
                     if let (Expr::Parameter(place), Type::Unknown) = (&typed.expr, typed.ty) {
                         self.declared_parameters.extend(row_type.map(|oid| (*place, oid)));
@@ -103,6 +106,20 @@ impl Binder<'_> {
             |(value, to): (Typed, &Declared)| Ok(self.cast(value, (to.ty, to.modifier))?.expr);
         let fields = values.into_iter().zip(&row.fields).map(cast).collect::<Result<_>>()?;
         Ok(Typed::new(Expr::Record(row.shape.clone(), fields), ty).declared_as(row_type))
+    }
+
+    /// Reads a text as a row of a table, whose row type has this OID.
+    fn parsed_row(&mut self, text: Typed, row: &RowType, oid: u32) -> Result<Expr> {
+        if self.literals.is_some() || self.is_verbatim {
+            return Err(Error::unsupported("a cast of a text to a row in a definition"));
+        } else if row.fields.iter().any(|it| it.domain.is_some()) {
+            return Err(Error::unsupported("a cast to a row with a domain"));
+        }
+        // Only the type of a user has an input function, which also applies the modifiers.
+        let modifiers = row.fields.iter().map(|it| it.modifier).collect();
+        let identity = Identity { oid, modifiers, field_oids: Vec::new() };
+        let columns = Columns::intern_as(&row.shape.columns, Some(identity))?;
+        Ok(self.cast(text, (Type::Composite(columns), -1))?.expr)
     }
 
     /// Returns whether a name means a function of an installed extension. Fails if it cannot mean

@@ -150,3 +150,17 @@ fn the_schema_of_a_built_in_type_or_collation_may_have_quotes() {
     let query = r#"select '1'::"pg_catalog"."int4", 'a' collate "pg_catalog"."C""#;
     assert_eq!(run(&mut session, query), "1|a");
 }
+
+#[test]
+fn a_text_can_be_cast_to_the_row_of_a_table() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int, gone int, v varchar(3), tags text[])");
+    run(&mut session, "alter table t drop gone");
+    let mut fields_of = |text: &str| {
+        run(&mut session, &format!("select (s::t).* from unnest(array[{text}]::text[]) s"))
+    };
+    assert_eq!(fields_of("'(1,abc,{x})'"), "1|abc|{x}");
+    assert_eq!(fields_of("null"), "NULL|NULL|NULL");
+    assert_eq!(fields_of("'(1,abcd,)'"), "ERROR:  22001");
+    assert_eq!(fields_of("'(1)'"), "ERROR:  22P02");
+}
