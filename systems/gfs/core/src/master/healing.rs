@@ -152,11 +152,12 @@ impl Master {
     pub(super) fn rescue(&mut self, id: ChunkId, cx: &mut Context<'_>) {
         self.salvage(id, cx);
         let Some(chunk) = cx.metadata.table.chunk(id) else { return };
-        let (holders, wanted) = (self.holders(id, cx), self.wanted(chunk, cx));
-        let target = self.best_apart(&holders.sound, wanted, self.candidates(cx), cx);
-        if let Some(target) = target.filter(|_| {
-            !self.is_busy(id) && self.copies.len() < cx.settings.capacity(MAX_IN_FLIGHT)
-        }) {
+        if self.is_busy(id) || self.copies.len() >= cx.settings.capacity(MAX_IN_FLIGHT) {
+            return;
+        }
+        let holders = self.holders(id, cx);
+        let wanted = self.wanted(chunk, cx);
+        if let Some(target) = self.best_apart(&holders.sound, wanted, self.candidates(cx), cx) {
             self.copy(id, &holders, target, None, cx);
         }
     }

@@ -22,7 +22,7 @@ fn the_defaults_stay_with_the_data_and_pass_to_a_new_member() {
     let data = folder.path().display();
     let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
     let join = format!("--join={}", founder.peer_endpoint(0));
-    // The second start asks nobody, and the third overrides one default.
+    // The second start reads the stored mark, and the third overrides one default.
     for (flag, level) in [
         (join.as_str(), "read-committed"),
         ("--max-clients=9", "read-committed"),

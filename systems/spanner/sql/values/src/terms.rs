@@ -46,7 +46,7 @@ pub enum TermClass {
     Whole,
 }
 
-/// What an operator asks of the indexed value.
+/// The condition that an operator places on the indexed value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TermTest(Test);
 
