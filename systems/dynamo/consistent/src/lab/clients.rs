@@ -9,6 +9,7 @@ use dynamo_types::Reply;
 use dynamo_types::channels::Notice;
 use exhibit::Parameters;
 use model::{NodeId, NodeSet, Random};
+use replica::{MemberChange, Operation, ReplicatedCommand};
 use served::{Input, Output};
 use simulator::timed::MILLIS;
 use simulator::{
@@ -62,6 +63,7 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
         let mut run = Run {
             fills_cache,
             has_far_clocks,
+            learner: tuning.learner_among(plan.nodes),
             history: History::new(leeway),
             seed: plan.seed,
             settle: plan.settle,
@@ -134,6 +136,8 @@ struct Run {
     /// Whether the clock of another leader may end a long lease.
     has_far_clocks: bool,
     writes_large_key: bool,
+    /// The node that begins as a learner.
+    learner: Option<NodeId>,
     /// The next steps, by their times and numbers.
     schedule: BTreeMap<(u64, u64), Step>,
     probes: Option<Probes>,
@@ -170,6 +174,14 @@ impl Run {
         };
         match step {
             Step::Begin if random.chance(1, 48) => self.forget(node, random),
+            Step::Begin
+                if let Some(learner) = self.learner
+                    && random.chance(1, 128) =>
+            {
+                let change = ReplicatedCommand::Member(MemberChange::Promote(learner));
+                let call = Call::Members(Box::new(Operation::Update(change)));
+                self.call(now, node, count, Task::Unchecked, call);
+            }
             // The renewals of a subscriber would keep the nodes from resting.
             Step::Begin if !self.is_quiet && random.chance(1, 16) => {
                 let has_left = self.subscribers.close(node);

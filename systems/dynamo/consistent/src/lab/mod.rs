@@ -1,6 +1,7 @@
 //! The consistent mode in the lab: the served process over Raft, with simulated clients.
 
 mod alone;
+mod checkpoints;
 mod clients;
 mod commands;
 mod costs;
@@ -116,12 +117,18 @@ parameters! {
         pipeline_bytes: usize = SERVED.pipeline_reply_bytes => [90, 140],
         /// The most that the scripts of one batch write and reply, in bytes.
         effect_bytes: usize = SERVED.effect_bytes => [500],
+        /// Whether the last of several nodes is a learner, until a client promotes it.
+        learner: bool = false => [true],
         /// The cost of the commands above which another thread runs them.
         long_cost: usize = SERVED.long_cost => [0, 20],
     }
 }
 
 impl Tuning {
+    fn learner_among(&self, nodes: usize) -> Option<NodeId> {
+        (self.learner && nodes > 1).then(|| NodeId(nodes as u16 - 1))
+    }
+
     fn replica_limits(&self) -> Limits {
         let usual = Limits::default();
         Limits {
@@ -188,7 +195,9 @@ impl Exhibit for Node {
         let order = order(node, lab.nodes);
         let replica =
             Replica::with_limits(node, founders, order, machine, lab.own.replica_limits());
-        let setup = Setup::founder(node, founders.iter().map(founder).collect());
+        let learner = lab.own.learner_among(lab.nodes);
+        let entries = founders.iter().map(|node| founder(node, Some(node) == learner));
+        let setup = Setup::founder(node, entries.collect());
         let mut settings = Settings::new(u64::MAX, engine::of(node));
         if eviction {
             settings.max_bytes = CACHE_BYTES;
@@ -227,8 +236,11 @@ impl Exhibit for Node {
         }
     }
 
+    /// Returns the model of consensus. With a learner, all nodes recover in the end, because a
+    /// majority of them is none of the voters.
     fn model(lab: &Lab<Self>) -> SystemModel {
-        SystemModel::consensus(lab.nodes)
+        let model = SystemModel::consensus(lab.nodes);
+        if lab.own.learner { SystemModel { core: lab.nodes, ..model } } else { model }
     }
 
     fn time_of_day(lab: &Lab<Self>, node: NodeId) -> Option<Moment> {
@@ -258,11 +270,11 @@ fn order(node: NodeId, nodes: usize) -> Raft<Ordered> {
     })
 }
 
-fn founder(node: NodeId) -> Member {
+fn founder(node: NodeId, is_learner: bool) -> Member {
     Member {
         name: node.to_string(),
         peers: vec![format!("http://{node}:6380")],
         clients: vec![format!("{node}:6379")],
-        is_learner: false,
+        is_learner,
     }
 }

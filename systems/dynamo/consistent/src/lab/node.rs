@@ -1,5 +1,6 @@
 //! A server with the threads of a served node, and with deliberate bugs around it.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::identity;
 use std::fmt::{self, Display};
@@ -12,6 +13,7 @@ use replica::{Machine, Message, Operation, ReplicatedCommand};
 use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Served, Work};
 
+use super::checkpoints::CheckpointedLog;
 use super::engine;
 use super::wall_clock::WallClock;
 use crate::keyspace::{DATABASE_COUNT, Name};
@@ -51,6 +53,7 @@ named! {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node {
     pub(super) server: Inner,
+    pub(super) log: CheckpointedLog,
     pub(super) max_bytes: u64,
     /// The longest time that a thread takes for its work, or 0 if the node has no threads.
     work_time: Duration,
@@ -173,6 +176,7 @@ impl Process for Node {
         }
         self.with_server(out, Inner::flush);
         self.review_expired_keys();
+        self.log.checkpoint(&self.server);
         if self.has_threads() {
             self.lend_work(out);
         }
@@ -190,9 +194,12 @@ impl Node {
         work_time: Duration,
         mutant: Option<Mutant>,
     ) -> Node {
+        let max_bytes = settings.max_bytes;
+        let server = Server::new(member, settings);
         Node {
-            max_bytes: settings.max_bytes,
-            server: Server::new(member, settings),
+            log: CheckpointedLog::new(server.clone()),
+            server,
+            max_bytes,
             work_time,
             lenders: VecDeque::new(),
             is_work_due: false,
@@ -209,6 +216,11 @@ impl Node {
 
     pub(super) fn leads(&self) -> bool {
         self.server.member().epoch().is_some_and(|epoch| epoch.leads)
+    }
+
+    pub(super) fn is_learner(&self) -> bool {
+        let member = self.server.member();
+        member.directory().and_then(|it| it.get(member.id())).is_some_and(|it| it.is_learner)
     }
 
     fn has_threads(&self) -> bool {
@@ -244,9 +256,13 @@ impl Node {
     }
 
     fn with_server(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Inner, &mut Out<Inner>)) {
-        let lift = (identity, Timer::Server, identity);
+        let log = RefCell::new(&mut self.log);
+        let save = |record: <Inner as Process>::Record| {
+            log.borrow_mut().append(record.clone());
+            record
+        };
         let time = self.clock.show(out.time_of_day());
-        let outputs = out.run_child(lift, |child| {
+        let outputs = out.run_child((identity, Timer::Server, save), |child| {
             child.set_time_of_day(time);
             run(&mut self.server, child);
         });

@@ -19,6 +19,7 @@ impl Protocol for Node {
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "nodes at one slot have the same store", holds: stores_agree },
         Invariant { name: "an expired key never returns", holds: none_is_revived },
+        Invariant { name: "a checkpoint loses nothing", holds: checkpoints_lose_nothing },
     ];
 
     const MARKS: &'static [Mark<Self>] = &[
@@ -32,6 +33,10 @@ impl Protocol for Node {
         Mark {
             name: "a node starts with entries in its queue",
             seen: |event, node| *event == Event::Start && node.server.store().needs_rehearsal(),
+        },
+        Mark {
+            name: "a learner has a key",
+            seen: |_, node| node.is_learner() && node.server.store().size() > 0,
         },
         Mark {
             name: "a key is evicted",
@@ -89,6 +94,16 @@ fn stores_agree(nodes: &[&Node]) -> Result<(), String> {
         if slot == other.member().replica().applied() && one.store() != other.store() {
             let [one, other] = [one.member().id(), other.member().id()];
             return Err(format!("{one} and {other} have different stores at slot {slot}."));
+        }
+    }
+    Ok(())
+}
+
+fn checkpoints_lose_nothing(nodes: &[&Node]) -> Result<(), String> {
+    for node in nodes {
+        if let Some(loss) = &node.log.loss {
+            let id = node.server.member().id();
+            return Err(format!("After a checkpoint, the log of {id} would recover {loss}."));
         }
     }
     Ok(())

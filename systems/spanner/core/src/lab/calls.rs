@@ -86,11 +86,13 @@ impl Server {
                 (Caller::Request(id), spanner_keys::Request::Split(encode(key)).into())
             }
             Action::Inspect(members) => (Caller::Inspection(id, members), Call::Overview),
-            Action::Add(member) => {
+            Action::Add(member) | Action::AddLearner(member) => {
+                let is_learner = matches!(action, Action::AddLearner(_));
                 // As a joining node does, the operator leaves the name to the new member.
-                let member = replica::Member { name: String::new(), ..entry(member) };
+                let member = replica::Member { name: String::new(), is_learner, ..entry(member) };
                 (Caller::Request(id), change(MemberChange::Add(member)))
             }
+            Action::Promote(member) => (Caller::Request(id), change(MemberChange::Promote(member))),
             Action::Remove(member) => (Caller::Request(id), change(MemberChange::Remove(member))),
         };
         self.call(caller, call, out);
@@ -138,13 +140,16 @@ impl Server {
                 out.indicate(Response::Answer(id, self.is_sound(&members, &overview)));
             }
             (Caller::Request(id) | Caller::Inspection(id, _), reply) => {
-                // The two errors show that an earlier attempt has succeeded.
+                // These errors show that an earlier attempt has succeeded.
                 let has_succeeded = matches!(
                     reply,
                     Some(
                         Reply::Keys(Ok(_))
                             | Reply::Member(ReplicatedReply::Changed(
-                                Ok(_) | Err(MemberError::UrlExists | MemberError::NotFound),
+                                Ok(_)
+                                    | Err(MemberError::UrlExists
+                                        | MemberError::NotFound
+                                        | MemberError::NotLearner),
                                 _
                             ))
                     )

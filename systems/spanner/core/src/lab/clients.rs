@@ -8,11 +8,12 @@ use simulator::timed::{MILLIS, SECONDS};
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Operation, Plan, Probes, Workload,
 };
+use spanner_keys::Lock;
 
 use super::history::History;
 use super::interface::{Action, Request, Response};
 use super::operator::Operator;
-use super::script::{Id, Key, Mode, Outcome, Script, Step};
+use super::script::{Change, Id, Key, Mode, Outcome, Script, Step};
 use crate::Advice;
 
 /// The operation for which the exhibit draws an inspection of the founders.
@@ -217,7 +218,10 @@ impl RunClients<'_> {
         let Some(id) = self.unused.next() else { return };
         let mut random = Random::child(self.seed, &format!("reaction {id}"));
         let key = keys.start + random.below(keys.len() as u64) as Key;
+        let put = Script::new(Mode::Locked(Lock::Shared), Vec::new(), vec![Change::Put(key)]);
         let action = match random.below(6) {
+            // A single key has no room for a split, but an insert may wait for it.
+            0..3 if keys.len() == 1 => Action::Run(put),
             0..3 => Action::Split(key),
             3 => Action::Advise(key, Advice::Merge),
             4 => Action::Advise(key, Advice::MoveTo(self.draw_member(&mut random))),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use model::{Moment, NodeId, NodeSet};
 use protocols_order::raft::{self, Leases, Raft};
-use replica::{Machine, Membership, Replica, Replicated, Setup, VoterLimit, seat};
+use replica::{Limits, Machine, Membership, Replica, Replicated, Setup, VoterLimit, seat};
 use served::Peer;
 use truetime::MachineTime;
 
@@ -20,6 +20,8 @@ pub(super) struct Deployment {
     pub(super) servers: u16,
     pub(super) founders: u16,
     pub(super) voter_limit: Option<VoterLimit>,
+    /// The limits of the cluster's own log.
+    pub(super) limits: Limits,
     pub(super) settings: Settings,
     pub(super) mutant: Option<Mutant>,
     /// The error that its time service claims, and the size of the error that it may have.
@@ -73,8 +75,9 @@ impl Deployment {
             members: founders,
             ..raft::Setup::new(me, founders.len())
         });
-        let member = Membership::new(setup, Replica::new(me, founders, order));
-        let member = member.with_voter_limit(self.voter_limit);
+        let machine = Replicated::default();
+        let replica = Replica::with_limits(me, founders, order, machine, self.limits.clone());
+        let member = Membership::new(setup, replica).with_voter_limit(self.voter_limit);
         let is_founder = !founders.is_empty();
         let node = Node::new::<OddKeys>(member, self.settings.clone(), is_founder, self.mutant);
         node.with_directory(directory())

@@ -21,8 +21,9 @@ use served::Work as _;
 use spanner_keys::Timestamp;
 
 use super::interface::{Record, Response, Timer};
-use super::script::keys_of;
+use super::script::{Key, decode, keys_of};
 use super::server::Server;
+use crate::leader::Leader;
 use crate::range::{Change, Range, Staged, Version};
 use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
@@ -285,7 +286,10 @@ impl Server {
     fn run_job(&self, number: u64, out: &mut Out<Self>) {
         let job = &self.drive.jobs[&number].job;
         let mut odds = self.deployment.slow_jobs;
-        if matches!(job, Job::Read(FileRead::Staged(_))) {
+        let leaders = self.node.iter().flat_map(|node| node.leaders.values());
+        let checked = leaders.flat_map(Leader::checked_inserts).find_map(|key| decode::<Key>(key));
+        let checked = if matches!(job, Job::Fetch(_)) { checked } else { None };
+        if checked.is_some() || matches!(job, Job::Read(FileRead::Staged(_))) {
             // Few runs have any of these.
             odds = odds.min(2);
         }
@@ -293,6 +297,9 @@ impl Server {
             return out.set(Timer::Job(number), Duration::ZERO..LONGEST_JOB);
         }
         out.set(Timer::Job(number), SLOW_JOB);
+        if let Some(key) = checked {
+            return out.indicate(Response::Stalls(key..key + 1));
+        }
         let mut replicas = self.node.iter().flat_map(Node::replicas);
         if let Some((_, _, range)) = replicas.find(|(id, _, range)| concerns(job, *id, range)) {
             out.indicate(Response::Stalls(keys_of(range.span())));

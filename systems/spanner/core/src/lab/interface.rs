@@ -60,6 +60,10 @@ pub enum Action {
     /// Ends the slow jobs. With `true` a lasting fault follows, and the damage of [`Action::Rot`]
     /// and the pauses of clients end too. It has no response.
     Heal(bool),
+    /// Adds a member without a vote to the directory.
+    AddLearner(NodeId),
+    /// Gives a learner a vote.
+    Promote(NodeId),
 }
 
 /// The response to a request.
@@ -148,6 +152,8 @@ impl Display for Request {
             Action::Advise(key, advice) => write!(f, "advise {key} to {advice}"),
             Action::Inspect(members) => write!(f, "inspect {members:?}"),
             Action::Add(member) => write!(f, "add {member}"),
+            Action::AddLearner(member) => write!(f, "add the learner {member}"),
+            Action::Promote(member) => write!(f, "promote {member}"),
             Action::Remove(member) => write!(f, "remove {member}"),
             Action::Join(members) => write!(f, "join {members:?}"),
             Action::Salvage => f.write_str("salvage"),

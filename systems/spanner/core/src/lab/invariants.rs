@@ -27,6 +27,8 @@ pub(super) const ALL: &[Invariant<Server>] = &[
     Invariant { name: "parts rebuild a state", holds: |it| sampled(it, parts_rebuild_states) },
     Invariant { name: "outcomes agree", holds: |it| sampled(it, outcomes_agree) },
     Invariant { name: "locks exclude", holds: |it| sampled(it, locks_exclude) },
+    Invariant { name: "checked inserts hold", holds: checked_inserts_hold },
+    Invariant { name: "learners have no clocks", holds: |it| sampled(it, learners_have_no_clocks) },
     Invariant { name: "leaders keep promises", holds: leaders_keep_promises },
 ];
 
@@ -176,6 +178,31 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
             });
             if !is_safe {
                 return Err(format!("The leader of {id} does not protect the prepared {commit}."));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A key has no value while an insert waits that has found it without one.
+fn checked_inserts_hold(servers: &[&Server]) -> Result<(), String> {
+    for server in servers {
+        for (id, _, leader, range) in leaders(core::slice::from_ref(server)) {
+            let mut keys = leader.checked_inserts().filter(|key| range.span().contains(key));
+            if let Some(key) = keys.find(|key| server.drive.written_at(range, key).is_some()) {
+                return Err(format!("{id} would insert {}, which has a value.", Key(key)));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A learner may be lost at any time, so the time must not need it.
+fn learners_have_no_clocks(servers: &[&Server]) -> Result<(), String> {
+    for node in nodes(servers) {
+        for (id, member) in node.member.directory().iter().flat_map(|it| it.members()) {
+            if member.is_learner && node.registry().clocks.nodes.contains(&id) {
+                return Err(format!("The clock of the learner {id} votes."));
             }
         }
     }

@@ -50,7 +50,7 @@ use std::time::Duration;
 use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
 use model::{Moment, NodeId, Random};
-use replica::VoterLimit;
+use replica::{KEPT_WEIGHT, Limits, VoterLimit};
 use simulator::timed::SECONDS;
 use simulator::{Clocks, MAX_DRIFT_PPM, Scale, SystemModel};
 use spanner_keys::Lock;
@@ -198,6 +198,8 @@ parameters! {
         slow_jobs: u32 = 64 => [0, 8],
         /// The most keys that a node locks by their hashes, in place of spans.
         hashed_locks: usize = 0 => [2, 1_000],
+        /// The weight of the applied commands that the cluster's own log keeps for others.
+        log_weight: usize = KEPT_WEIGHT => [1],
     }
 }
 
@@ -254,6 +256,7 @@ impl Exhibit for Server {
             servers,
             founders,
             voter_limit,
+            limits: limits(&lab.own),
             settings,
             mutant,
             bound,
@@ -275,6 +278,7 @@ impl Exhibit for Server {
             ("block_bytes", lab.own.block_bytes as u64),
             ("scan_versions", lab.own.scan_versions as u64),
             ("frame_bytes", lab.own.frame_bytes as u64),
+            ("log_weight", lab.own.log_weight as u64),
         ];
         let mut counts = counts.into_iter().chain([("part_bytes", part_bytes as u64)]);
         if let Some((name, _)) = counts.find(|(_, count)| *count == 0) {
@@ -337,6 +341,16 @@ fn voter_limit(tuning: &Tuning) -> Option<VoterLimit> {
     let mut limit = VoterLimit::new(tuning.voters);
     limit.patience = 0;
     (tuning.voters > 0).then_some(limit)
+}
+
+fn limits(tuning: &Tuning) -> Limits {
+    let usual = Limits::default();
+    Limits {
+        kept_weight: tuning.log_weight,
+        commands_at_once: usual.commands_at_once.min(tuning.batch),
+        max_open_batches: usual.max_open_batches.min(tuning.batch),
+        ..usual
+    }
 }
 
 fn locality(tuning: &Tuning, server: NodeId) -> Option<Locality> {

@@ -1,4 +1,4 @@
-//! The operator, who adds members, removes them, and loses their disks.
+//! The operator, who adds members and learners, removes them, and loses their disks.
 
 use std::collections::VecDeque;
 
@@ -65,10 +65,10 @@ impl Operator {
         if can_shrink && (!can_grow || random.chance(1, 2)) {
             self.shrink(random.chance(1, 2));
             if self.members.len() < REDUNDANT || random.chance(1, 2) {
-                self.grow();
+                self.grow(random.chance(1, 3));
             }
         } else if can_grow {
-            self.grow();
+            self.grow(random.chance(1, 3));
         }
     }
 
@@ -122,11 +122,17 @@ impl Operator {
         }
     }
 
-    fn grow(&mut self) {
+    /// Adds a member. A learner must first see that the others have kept all votes and replicas.
+    fn grow(&mut self, is_learner: bool) {
         let (old, new) = (self.members.clone(), self.members.end);
         self.members.end += 1;
-        self.then(old, Action::Add(NodeId(new)));
+        let add = if is_learner { Action::AddLearner } else { Action::Add };
+        self.then(old.clone(), add(NodeId(new)));
         self.then(new..new + 1, Action::Join(self.members.clone()));
+        if is_learner {
+            self.then(new..new + 1, Action::Inspect(old.clone()));
+            self.then(old, Action::Promote(NodeId(new)));
+        }
     }
 
     /// Removes the oldest member. The cluster tolerates one loss, so every member must first see

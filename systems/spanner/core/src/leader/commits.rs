@@ -109,6 +109,18 @@ impl Leader {
         }
     }
 
+    /// Returns the keys that waiting pieces insert, and will not check again.
+    #[cfg(feature = "lab")]
+    pub(crate) fn checked_inserts(&self) -> impl Iterator<Item = &bytes::Bytes> {
+        let checked = self.parked.iter().flat_map(|parked| match &parked.request {
+            RangeRequest::Piece(piece) if parked.memo.is_none() => {
+                &piece.writes.changes[..parked.checked]
+            }
+            _ => &[],
+        });
+        checked.filter(|change| change.is_insert).map(|change| &change.key)
+    }
+
     /// Ends a transaction without writes. It takes effect at the start of its commit call: it had
     /// all its locks then, and later writes come after that time.
     fn validate(&mut self, piece: &Piece, cx: &mut Context<'_, impl Parent>) -> Progress {

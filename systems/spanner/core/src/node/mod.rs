@@ -172,7 +172,7 @@ impl Node {
         Counts { flushed_bytes, fetched_blocks, scrubbed_bytes, stalls, ..self.counts }
     }
 
-    fn registry(&self) -> &Registry {
+    pub(crate) fn registry(&self) -> &Registry {
         self.member.machine().inner()
     }
 

@@ -1,0 +1,56 @@
+//! The checkpoints of a running node.
+//!
+//! The simulator compacts a log only at a crash, so no record of the same start follows its
+//! checkpoint. A served node goes on. So a simulated one keeps a second log, as the server that
+//! recovers from it, and compares that with itself. No crash is needed to notice a loss.
+
+use model::Process;
+use served::Served;
+
+use super::node::Inner;
+
+/// The number of records after which a checkpoint is due.
+const RECORDS_PER_CHECKPOINT: usize = 13;
+
+/// A log that checkpoints replace while its node runs.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct CheckpointedLog {
+    /// The server of an empty log.
+    empty: Inner,
+    /// The server that recovers from the last checkpoint and the later records, if there is one.
+    recovered: Option<Inner>,
+    records: usize,
+    /// The first thing that the log has lost, as a phrase.
+    pub(super) loss: Option<String>,
+}
+
+impl CheckpointedLog {
+    pub(super) fn new(empty: Inner) -> CheckpointedLog {
+        CheckpointedLog { empty, recovered: None, records: 0, loss: None }
+    }
+
+    pub(super) fn append(&mut self, record: <Inner as Process>::Record) {
+        self.records += 1;
+        if let Some(recovered) = &mut self.recovered {
+            recovered.recover(record);
+        }
+    }
+
+    /// Checks the log and replaces it, if a checkpoint is due and the server allows one.
+    pub(super) fn checkpoint(&mut self, server: &Inner) {
+        if self.records < RECORDS_PER_CHECKPOINT || self.loss.is_some() {
+            return;
+        }
+        let Some(records) = server.checkpoint() else { return };
+        if let Some(recovered) = &self.recovered {
+            self.loss = server.check_disk(recovered).err();
+        }
+        let mut recovered = self.empty.clone();
+        records.for_each(|record| recovered.recover(record));
+        if recovered.store() != server.store() {
+            self.loss = Some("another store".into());
+        }
+        self.recovered = Some(recovered);
+        self.records = 0;
+    }
+}
