@@ -46,8 +46,9 @@ impl CheckpointedLog {
             self.loss = server.check_disk(recovered).err();
         }
         let mut recovered = self.empty.clone();
+        let applied = |it: &Inner| it.member().replica().applied();
         records.for_each(|record| recovered.recover(record));
-        if recovered.store() != server.store() {
+        if applied(&recovered) == applied(server) && recovered.store() != server.store() {
             self.loss = Some("another store".into());
         }
         self.recovered = Some(recovered);

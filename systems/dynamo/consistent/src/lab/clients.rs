@@ -16,7 +16,7 @@ use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Plan, Probes, Workload, operation_random,
 };
 
-use super::commands::{FILLER, MIXTURE, READS, Vocabulary, WRITES, action};
+use super::commands::{FILLER, MIXTURE, READS, REFUSED, Vocabulary, WRITES, action};
 use super::history::{Completion, History, JOURNAL_DATABASE, Leeway, Request};
 use super::reference::Key;
 use super::subscribers::{CHANNEL, Subscribers, subscribe};
@@ -111,6 +111,8 @@ enum Task {
     Wait(Key, usize),
     /// It reads a stream as a consumer, outside the history.
     Consume,
+    /// It adds data although a disk is nearly full, outside the history.
+    Overfill,
     /// It is not in the history.
     Unchecked,
 }
@@ -199,6 +201,13 @@ impl Run {
                 batch.is_transaction = self.history.leeway.cuts_pipelines;
                 self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
             }
+            Step::Begin if random.chance(1, 32) => {
+                let forms = REFUSED[random.below(REFUSED.len() as u64) as usize];
+                let mut batch = pipeline(forms, &mut self.vocabulary(count, random));
+                batch.is_transaction = random.chance(1, 2);
+                batch.lacks_room = true;
+                self.call(now, node, count, Task::Overfill, Call::Execute(batch));
+            }
             Step::Begin if random.chance(1, 16) => {
                 let batch = pipeline(MIXTURE, &mut self.vocabulary(count, random));
                 self.call(now, node, count, Task::Consume, Call::Execute(batch));
@@ -246,6 +255,7 @@ impl Run {
             }
             (_, Task::Unchecked) => None,
             (Response::Outcome(outcome), Task::Consume) => return self.consume(id, &outcome),
+            (Response::Outcome(outcome), Task::Overfill) => return check_refused(id, &outcome),
             (Response::Woken, Task::Wait(key, _)) if random.chance(2, 3) => Some(pop(key.clone())),
             (Response::Woken, Task::Wait(..)) => None,
             (Response::Outcome(outcome), _) => {
@@ -383,6 +393,17 @@ impl Clients<Input<Call>, Output<Response>> for Run {
             None => self.history.check(),
         }
     }
+}
+
+/// Checks that a batch of [`REFUSED`] has added nothing, and has not been told otherwise.
+fn check_refused(id: u64, outcome: &Outcome) -> Result<(), String> {
+    let is_refused = match outcome {
+        Outcome::Aborted(reply) => reply.is_error(),
+        Outcome::Done { replies, .. } => {
+            replies[0].is_error() && replies.get(1).is_none_or(|it| *it == Reply::Integer(0))
+        }
+    };
+    if is_refused { Ok(()) } else { Err(format!("#{id} adds data to a full disk: {outcome}.")) }
 }
 
 /// Draws the first batch of a task.

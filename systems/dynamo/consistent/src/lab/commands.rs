@@ -18,8 +18,16 @@ const SHORT_LEASES: [&str; 3] = ["5", "40", "300"];
 
 // In these forms, S is a key with a string, L a key with a list, K either, V a value that no other
 // command has, and T a lease.
-pub const READS: &[&str] =
-    &["get S", "get lock", "mget a b lock", "mget a b lock", "lrange L 0 -1", "exists K", "dbsize"];
+pub const READS: &[&str] = &[
+    "get S",
+    "get lock",
+    "mget a b lock",
+    "mget a b lock",
+    "lrange L 0 -1",
+    "exists K",
+    "dbsize",
+    "keys *",
+];
 pub const WRITES: &[&str] = &[
     "set S V",
     "set S V nx px T",
@@ -28,6 +36,10 @@ pub const WRITES: &[&str] = &[
     "del K K",
     "rename S S",
     "rename L L",
+    "renamenx L L",
+    "copy S S replace",
+    "copy L L",
+    "move K 1",
     "pexpire K T",
     "persist K",
     "rpush L V",
@@ -53,6 +65,10 @@ pub const MIXTURE: &[&str] = &[
 
 /// A pipeline that takes an eighth of a cache.
 pub const FILLER: &[&str] = &["setrange V 32000 x", "pexpire V T"];
+
+/// A batch for a node whose disk is nearly full. Its last command finds that no key was created.
+pub const REFUSED: &[&[&str]] =
+    &[&["set refused V", "exists refused"], &["toss refused denied V", "exists refused denied"]];
 
 /// Draws the words of commands.
 pub struct Vocabulary<'a> {
@@ -95,7 +111,7 @@ pub fn name(line: &str) -> &str {
 
 /// Returns whether a command may change a key.
 pub fn is_write(line: &str) -> bool {
-    !matches!(name(line), "get" | "mget" | "lrange" | "exists" | "dbsize" | "watch")
+    !matches!(name(line), "get" | "mget" | "lrange" | "exists" | "dbsize" | "keys" | "watch")
 }
 
 /// Returns the action that a connection makes of a command.

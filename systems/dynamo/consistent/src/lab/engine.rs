@@ -47,14 +47,21 @@ fn toss(
     random: &mut Random,
 ) -> Result<Reply, Reply> {
     let old = host.call(vec!["get".into(), from.clone()]);
-    host.call(vec!["append".into(), from.clone(), value.clone()]);
+    let length = host.call(vec!["append".into(), from.clone(), value.clone()]);
+    if length.is_error() && host.refusal().is_some() {
+        return Ok(length);
+    }
     if random.chance(1, 5) {
         return Err(Reply::Error("BUSY The script was stopped.".into()));
     }
     let side = Bytes::from(COIN[random.below(COIN.len() as u64) as usize]);
     host.call(vec!["rpush".into(), to.clone(), side.clone()]);
     // Stored scripts are a part of the state, too.
-    host.keep_script(side.clone(), value.clone());
+    match random.below(8) {
+        0 => host.forget_script(side.clone()),
+        1 => host.forget_scripts(),
+        _ => _ = host.keep_script(side.clone(), value.clone()),
+    }
     Ok(Reply::Array(vec![old, Reply::Bulk(side)]))
 }
 

@@ -101,6 +101,7 @@ impl Execution {
             }
             ["exists" | "watch", key] => self.value(key).is_some().into(),
             ["dbsize"] => self.names(self.database).len().into(),
+            ["keys", "*"] => Reply::bulks(self.names(self.database)),
             ["set", key, text] => self.set(key, text, None),
             ["set", key, _, "nx", ..] if self.value(key).is_some() => Reply::Null,
             ["set", key, text, "nx", "px", time] => self.set(key, text, Some(lease(time))),
@@ -115,7 +116,21 @@ impl Execution {
                 items[0].len().into()
             }
             ["del", ref keys @ ..] => keys.iter().filter_map(|key| self.remove(key)).count().into(),
-            ["rename", from, _] if self.value(from).is_none() => Reply::Error("ERR".into()),
+            ["rename" | "renamenx", from, _] if self.value(from).is_none() => {
+                Reply::Error("ERR".into())
+            }
+            ["copy", from, to, ..] if from == to => Reply::Error("ERR".into()),
+            ["renamenx" | "copy", _, to] if self.value(to).is_some() => false.into(),
+            ["renamenx", from, to] => {
+                self.run(&["rename", from, to]);
+                true.into()
+            }
+            ["copy", from, to, ..] => {
+                let Some(value) = self.value(from).cloned() else { return false.into() };
+                *self.edit(to) = value;
+                true.into()
+            }
+            ["move", key, "1"] => self.move_out(key),
             ["rename", from, to] => {
                 if from != to {
                     *self.edit(to) = self.remove(from).expect("The source exists.");
@@ -193,6 +208,21 @@ impl Execution {
             *self.edit(name) = value;
         }
         item
+    }
+
+    /// Moves a key to the database 1.
+    fn move_out(&mut self, name: &str) -> Reply {
+        if self.database == 1 {
+            return Reply::Error("ERR".into());
+        }
+        let target = (1, name.to_owned());
+        if self.state.has(&target) {
+            return false.into();
+        }
+        let Some(value) = self.remove(name) else { return false.into() };
+        self.state.written.insert(target.clone(), self.number);
+        self.state.values.insert(target, value);
+        true.into()
     }
 
     /// Swaps the databases 0 and 1. That writes each of their names in both.

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use model::NodeId;
-use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
+use spanner_keys::{Lock, Read, Refusal, Span, Timestamp};
 
 use super::disk::Drive;
 use super::script::{Id, encode};
-use super::session::Session;
-use crate::message::{Answer, Attempt, Piece, RangeRequest, Reads, RequestId, Step};
+use super::server::Server;
+use super::session::{HAS_SAVEPOINTS, Session, id_of};
+use crate::message::{Answer, Attempt, Claim, Piece, RangeRequest, RequestId, Step};
 use crate::names::{CommitId, Token};
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, TransactionId};
@@ -39,6 +40,10 @@ pub(super) struct Audit {
     /// The latest time at which each of its leaders has served a read.
     pub(super) served: BTreeMap<(Reign, Span), Timestamp>,
     pub(super) locked: VecDeque<LockedRead>,
+    /// The calls whose locks its gateway has asked to release.
+    undone: BTreeSet<(TransactionId, u64)>,
+    /// The transactions whose locks its gateway has asked to make shared.
+    downgraded: BTreeSet<TransactionId>,
 }
 
 /// States that a key stays locked and unchanged for as long as a token is valid.
@@ -46,10 +51,28 @@ pub(super) struct Audit {
 pub(super) struct LockedRead {
     pub(super) reign: Reign,
     pub(super) owner: TransactionId,
+    /// The number of the call that has read.
+    call: u64,
     pub(super) token: Token,
-    pub(super) mode: Lock,
+    mode: Lock,
     pub(super) key: Bytes,
     pub(super) written_at: Option<Timestamp>,
+}
+
+impl LockedRead {
+    /// Returns the lock that its transaction still counts on. Only the gateway knows whether it
+    /// has gone back to a savepoint.
+    pub(super) fn needed_lock(&self, servers: &[&Server]) -> Option<Lock> {
+        if self.owner.number & HAS_SAVEPOINTS == 0 {
+            return Some(self.mode);
+        }
+        let gateway = servers.iter().find(|it| it.sessions.contains_key(&id_of(self.owner.number)));
+        let Audit { undone, downgraded, .. } = &gateway?.audit;
+        if undone.contains(&(self.owner, self.call)) {
+            return None;
+        }
+        Some(if downgraded.contains(&self.owner) { Lock::Shared } else { self.mode })
+    }
 }
 
 impl Audit {
@@ -85,15 +108,26 @@ impl Audit {
                 if !node.leaders.contains_key(&range) {
                     return Ok(());
                 }
-                self.check_answer((group.machine(), drive), group.last().0, &request, answer)
+                let range = group.machine();
+                let reign = (range.head.generation, group.last().0);
+                self.note_locks((range, drive), reign, id.1, &request, answer);
+                self.check_answer(range, reign, &request, answer)
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
                 self.commits.insert(piece.owner.id, piece.commit);
                 let Step::Commit(_, participants) = &piece.step else { return Ok(()) };
                 self.undecided.insert(piece.owner.id, id.1);
-                let session = sessions.get(&(piece.owner.id.number & !PATIENT));
+                let session = sessions.get(&id_of(piece.owner.id.number));
                 let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
                 require(is_whole, "the transaction has used further keys")
+            }
+            Message::Request(_, Some(id), RangeRequest::Unlock(owner, since)) => {
+                self.undone.extend((*since..id.1).map(|call| (*owner, call)));
+                Ok(())
+            }
+            Message::Request(_, _, RangeRequest::Downgrade(owner, _)) => {
+                self.downgraded.insert(*owner);
+                Ok(())
             }
             Message::Wounded(id) => require(!id.is_patient(), "the transaction is patient"),
             Message::Request(_, _, RangeRequest::Release(owner)) => {
@@ -114,23 +148,17 @@ impl Audit {
 
     fn check_answer(
         &mut self,
-        (range, drive): (&Range, &Drive),
-        term: u64,
+        range: &Range,
+        reign: Reign,
         request: &RangeRequest,
         answer: &Answer,
     ) -> Result<(), &'static str> {
-        let reign = (range.head.generation, term);
         let outcomes = &range.head.outcomes;
         match (request, answer) {
             (
                 RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take),
-                Answer::Read(pages, _, claim),
-            ) => {
-                if let Some(claim) = claim {
-                    self.note_locks((range, drive), reign, claim.token, reads, pages);
-                }
-                self.note_read(range, reign, reads.at)
-            }
+                Answer::Read(..),
+            ) => self.note_read(range, reign, reads.at),
             (RangeRequest::Piece(piece), Answer::Prepared(at)) if piece.step == Step::Validate => {
                 self.note_read(range, reign, *at)
             }
@@ -170,10 +198,14 @@ impl Audit {
         &mut self,
         (range, drive): (&Range, &Drive),
         reign: Reign,
-        token: Token,
-        reads: &Reads,
-        pages: &[Page],
+        call: u64,
+        request: &RangeRequest,
+        answer: &Answer,
     ) {
+        let (RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take)) = request else {
+            return;
+        };
+        let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return };
         let Some((owner, mode)) = reads.locker else { return };
         for (read, page) in reads.reads.iter().zip(pages) {
             let key = match (read, page.rows.last()) {
@@ -188,7 +220,8 @@ impl Audit {
             self.locked.push_back(LockedRead {
                 reign,
                 owner: owner.id,
-                token,
+                call,
+                token: *token,
                 mode,
                 key,
                 written_at,

@@ -68,6 +68,10 @@ impl Server {
                 self.is_resting = true;
                 return self.set_slow_disk(false, out);
             }
+            Action::Forget => return self.forget(out),
+            Action::Restart => {
+                return self.with_node(out, |node, out| node.request(Input::Stop, out));
+            }
             Action::Disturb(disturbance) => return self.disturb(disturbance, out),
             Action::Time(asked, time) => {
                 (Caller::Nobody, Call::Machine(self.deployment.reading(asked, time)))
@@ -98,6 +102,15 @@ impl Server {
         self.call(caller, call, out);
     }
 
+    /// Gives up the calls in flight, as the program does with those that take too long.
+    fn forget(&mut self, out: &mut Out<Self>) {
+        let before = self.last_call + 1;
+        self.with_node(out, |node, out| node.request(Input::Forget { before }, out));
+        for call in Vec::from_iter(self.calls.range(..before).map(|(call, _)| *call)) {
+            self.take_reply(call, None, out);
+        }
+    }
+
     /// Asks the time service in each period, if the node uses one and is not at rest.
     pub(super) fn ask_time(&self, out: &mut Out<Self>) {
         let truetime::Settings { source, period, .. } = self.deployment.settings.clock;
@@ -111,7 +124,7 @@ impl Server {
     pub(super) fn resume(&mut self, id: Id, out: &mut Out<Self>) {
         let Some(session) = self.sessions.get(&id) else { return };
         let withdraws = session.script.waiting == Waiting::Withdraws;
-        if withdraws || (session.is_committing() && session.script.is_cancelled) {
+        if withdraws || (session.is_writing() && session.script.is_cancelled) {
             out.set(Timer::Cancel(id), Duration::ZERO..CANCEL_DELAY);
         }
         self.call(Caller::Session(id), session.call().into(), out);
@@ -192,6 +205,7 @@ impl Server {
         if !matches!(outcome, Outcome::Done { .. }) && !session.seen.is_empty() {
             out.indicate(Response::Saw(id, session.seen.clone()));
         }
+        session.feeds.drain(..).for_each(|feed| out.indicate(Response::Fed(id, feed)));
         let abort = spanner_keys::Request::Abort(session.number());
         self.sessions.remove(&id);
         out.indicate(Response::Ended(id, outcome));

@@ -165,7 +165,7 @@ impl Protocol for Server {
         match message {
             Message::Node(_, _, message) => message.is_periodic(),
             Message::Timed(_) => true,
-            Message::Refused(..) | Message::Synced(_) => false,
+            Message::Refused(..) | Message::Synced(_) | Message::Stopped(_) => false,
         }
     }
 

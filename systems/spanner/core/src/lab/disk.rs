@@ -92,6 +92,12 @@ impl Drive {
         *self = Drive { last_job: self.last_job, ..Drive::default() };
     }
 
+    /// Loses its jobs, and what it knows of unlinked files, as in a crash.
+    pub(super) fn end_jobs(&mut self) {
+        self.jobs.clear();
+        self.unlinked.clear();
+    }
+
     pub(super) fn records(&self) -> impl Iterator<Item = Record> {
         self.files.iter().map(|(name, content)| Record::File(name.clone(), Some(content.clone())))
     }

@@ -9,6 +9,7 @@ use histories::transactions::{
 };
 use simulator::{HistoryVerdict, InterfaceEvent};
 
+use super::feeds::Feed;
 use super::interface::{Action, Remains, Request, Response};
 use super::replay;
 use super::script::{Id, Key, Mode, Observations, Outcome, REGISTERS, Script};
@@ -29,6 +30,7 @@ pub(super) struct History {
     /// The inserts that have failed, each with the key that had a value.
     pub(super) duplicates: BTreeMap<Id, Key>,
     pub(super) survivors: BTreeMap<Id, Remains>,
+    pub(super) feeds: Vec<(Id, Feed)>,
     /// The transactions in the order in which they begin and end. Each appears at most twice.
     events: Vec<Id>,
 }
@@ -65,6 +67,9 @@ impl History {
             }
             InterfaceEvent::Indication(_, Response::Salvaged(id, remains)) => {
                 self.survivors.insert(*id, remains.clone());
+            }
+            InterfaceEvent::Indication(_, Response::Fed(id, feed)) => {
+                self.feeds.push((*id, feed.clone()));
             }
             _ => {}
         }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::Timestamp;
 
 use super::disturbance::Disturbance;
+use super::feeds::Feed;
 use super::script::{Id, Key, Observations, Outcome, Script};
 use crate::{Advice, Node};
 
@@ -64,6 +65,10 @@ pub enum Action {
     AddLearner(NodeId),
     /// Gives a learner a vote.
     Promote(NodeId),
+    /// Gives up all calls in flight. It has no response.
+    Forget,
+    /// Stops the node in an orderly way, and starts it again. It has no response.
+    Restart,
 }
 
 /// The response to a request.
@@ -87,6 +92,8 @@ pub enum Response {
     Salvaged(Id, Remains),
     /// A job on the files of these keys will take long.
     Stalls(Range<Key>),
+    /// A transaction has read a feed.
+    Fed(Id, Feed),
 }
 
 /// The data that a survivor keeps.
@@ -110,6 +117,8 @@ pub enum Message {
     Synced(Id),
     /// A server tells itself that the records of this time are durable.
     Timed(Moment),
+    /// A server tells itself that the records of this member, which has stopped, are durable.
+    Stopped(NodeId),
 }
 
 /// A timer of a server.
@@ -156,6 +165,8 @@ impl Display for Request {
             Action::Promote(member) => write!(f, "promote {member}"),
             Action::Remove(member) => write!(f, "remove {member}"),
             Action::Join(members) => write!(f, "join {members:?}"),
+            Action::Forget => f.write_str("forget all calls"),
+            Action::Restart => f.write_str("restart"),
             Action::Salvage => f.write_str("salvage"),
             Action::Rot(_) => f.write_str("rot"),
             Action::Wipe => f.write_str("wipe"),
@@ -176,6 +187,7 @@ impl Display for Response {
             Response::Answer(id, true) => write!(f, "#{id} yes"),
             Response::Answer(id, false) => write!(f, "#{id} no"),
             Response::Saw(id, seen) => write!(f, "#{id} has read {} keys", seen.len()),
+            Response::Fed(id, _) => write!(f, "#{id} has read a feed"),
             Response::Exists(id, key) => write!(f, "#{id} finds key {key}"),
             Response::Leads(keys) => write!(f, "leads {keys:?}"),
             Response::Stalls(keys) => write!(f, "stalls on the files of {keys:?}"),
@@ -192,6 +204,7 @@ impl Display for Message {
             Message::Node(_, _, message) => message.fmt(f),
             Message::Refused(_, member) => write!(f, "Refused {member}"),
             Message::Timed(began) => write!(f, "Timed since {began}"),
+            Message::Stopped(member) => write!(f, "Stopped {member}"),
             Message::Synced(id) => write!(f, "Synced #{id}"),
         }
     }

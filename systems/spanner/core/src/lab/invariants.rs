@@ -224,7 +224,7 @@ fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
             }
             let mut reads = audit.locked.iter().filter(|read| read.reign <= reign);
             if let Some(LockedRead { owner, key, .. }) =
-                reads.find(|it| is_broken(it, leader, range, drive))
+                reads.find(|it| is_broken(it, servers, leader, range, drive))
             {
                 return Err(format!(
                     "{id} vouches for a lock that {owner} has lost on {}.",
@@ -236,18 +236,25 @@ fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-fn is_broken(read: &LockedRead, leader: &Leader, range: &Range, drive: &Drive) -> bool {
+fn is_broken(
+    read: &LockedRead,
+    servers: &[&Server],
+    leader: &Leader,
+    range: &Range,
+    drive: &Drive,
+) -> bool {
     let Some(owner) = leader.locks.owners.get(&read.owner) else { return false };
     if owner.token != read.token || !range.span().contains(&read.key) {
         return false;
     }
+    let Some(mode) = read.needed_lock(servers) else { return false };
     let has_changed =
         owner.promise.is_none() && drive.written_at(range, &read.key) != read.written_at;
     // The next leader would accept the token too.
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =
-        inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, read.mode));
-    has_changed || !is_handed_over || !holds(leader, read.owner, &read.key, read.mode)
+        inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, mode));
+    has_changed || !is_handed_over || !holds(leader, read.owner, &read.key, mode)
 }
 
 fn holds(leader: &Leader, id: TransactionId, key: &Bytes, mode: Lock) -> bool {

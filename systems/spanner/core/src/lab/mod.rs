@@ -2,16 +2,18 @@
 //! tenth.
 //!
 //! Clients run read-write transactions, read-only transactions and reads of past times on two dozen
-//! keys. Some transactions are patient, and some skip or withdraw the reads that meet locks.
-//! Meanwhile ranges split, merge and move, and an operator adds members, removes them and loses
-//! their disks. Besides the simulator's faults, single kinds of messages are lost, delayed and
-//! repeated (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node
-//! learns when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
+//! keys. Some transactions are patient, and some skip or withdraw the reads that meet locks. Others
+//! go back to savepoints, commit in parts, or give their calls up. Meanwhile ranges split, merge
+//! and move. An operator adds members and learners, restarts and removes them, and loses their
+//! disks. Besides the simulator's faults, single kinds of messages are lost, delayed and repeated
+//! (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node learns
+//! when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
 //!
 //! | what is checked | where |
 //! |---|---|
 //! | timestamps follow real time, and every transaction ends, also in a deadlock | `monitor.rs` |
 //! | every read returns the versions of its timestamp | `replay.rs` |
+//! | a feed returns each value that was written in its time | `feeds.rs` |
 //! | a transaction that does not commit has read one state, unless it is patient | `opacity.rs` |
 //! | the values alone show no anomaly | `history.rs` |
 //! | a survivor of the others' loss has whole transactions | `survivors.rs` |
@@ -21,7 +23,7 @@
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
 //!
 //! Half of the runs draw small limits, and some of those damage files or let the time of day jump.
-//! Graceful stops and jumps of the monotonic clock are not simulated.
+//! Jumps of the monotonic clock are not simulated.
 
 mod audit;
 mod calls;
@@ -31,6 +33,7 @@ mod costs;
 mod deployment;
 mod disk;
 mod disturbance;
+mod feeds;
 mod history;
 mod interface;
 mod invariants;
@@ -123,6 +126,8 @@ impl Family<Server> for Databases {
             share if share + lab.own.disturbances >= 100 => {
                 Action::Disturb(Disturbance::draw(random))
             }
+            59 if random.chance(1, 2) => Action::Forget,
+            59 if lab.own.operator => Action::Restart,
             47..51 => Action::Run(Script::draw_load(random)),
             51..59 => Action::Run(Script::draw_inserts(random)),
             27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),

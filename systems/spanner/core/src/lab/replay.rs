@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 
 use super::history::{History, Transaction, Versions};
 use super::script::{Change, Id, Key, Mode, Outcome};
-use super::{opacity, survivors};
+use super::{feeds, opacity, survivors};
 
 /// A commit with an unknown outcome.
 struct Doubtful {
@@ -54,6 +54,7 @@ pub(super) fn check(history: &History) -> Result<(), String> {
         check_fences(history, id, transaction)?;
     }
     doubtful.iter_mut().try_for_each(|(id, it)| it.check(*id))?;
+    feeds::check(history, &versions)?;
     survivors::check(history, &versions)?;
     opacity::check(history, &versions)
 }

@@ -1,6 +1,6 @@
 //! The transactions of simulated clients, and their outcomes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::ops::Range;
 
@@ -40,6 +40,9 @@ pub struct Script {
     /// What its reads do when they meet a lock.
     #[serde(default)]
     pub waiting: Waiting,
+    /// The number of writes in each later part of its commit, or 0 if that is one call.
+    #[serde(default)]
+    pub part_size: u8,
 }
 
 /// What a read does when it meets a lock.
@@ -82,6 +85,17 @@ pub enum Step {
         is_reversed: bool,
         /// Whether a filter passes only the odd keys.
         is_filtered: bool,
+    },
+    /// Locks these keys, and releases them again, as a rollback to a savepoint does.
+    Undo(Vec<Key>),
+    /// Reads these keys under exclusive locks, and then makes its locks shared.
+    Downgrade(Vec<Key>),
+    /// Reads all values that some keys have got recently, as a listener does.
+    Feed {
+        /// The span.
+        keys: Range<Key>,
+        /// The time that it looks back, in milliseconds.
+        millis: u16,
     },
 }
 
@@ -135,8 +149,16 @@ impl Filters for OddKeys {
 impl Script {
     /// Returns a transaction without pauses.
     pub fn new(mode: Mode, steps: Vec<Step>, changes: Vec<Change>) -> Script {
-        let waiting = Waiting::Waits;
-        Script { mode, steps, changes, pause: 0, is_cancelled: false, is_patient: false, waiting }
+        Script {
+            mode,
+            steps,
+            changes,
+            pause: 0,
+            is_cancelled: false,
+            is_patient: false,
+            waiting: Waiting::Waits,
+            part_size: 0,
+        }
     }
 
     /// Returns a transaction that needs every range, and that every lock blocks. It removes a key,
@@ -164,7 +186,7 @@ impl Script {
         let is_locked = matches!(mode, Mode::Locked(_));
         let most = if random.chance(1, 4) { 6 } else { 3 };
         let steps = random.below(most) + u64::from(!is_locked);
-        let steps = Vec::from_iter((0..steps).map(|_| draw_step(random)));
+        let steps = Vec::from_iter((0..steps).map(|_| draw_step(mode, random)));
         let count = match random.below(8) {
             _ if !is_locked => 0,
             0 if !steps.is_empty() => 0,
@@ -192,7 +214,7 @@ impl Script {
                 _ => Waiting::Waits,
             };
         }
-        script
+        script.sometimes_in_parts(random)
     }
 
     /// Draws a small transaction that begins within some keys, and may return to them.
@@ -218,7 +240,7 @@ impl Script {
         let change = if random.chance(1, 2) { Change::Insert } else { Change::Delete };
         let step = 1 + random.below(4) as usize;
         let changes = draw_keys(REGISTERS, random).step_by(step).take(4).map(change).collect();
-        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes)
+        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes).sometimes_in_parts(random)
     }
 
     /// Draws a transaction that writes one of the keys of this one, if there are any. It also
@@ -246,7 +268,33 @@ impl Script {
         let keys = if random.chance(1, 2) { REGISTERS..KEYS } else { draw_keys(REGISTERS, random) };
         let clear = random.chance(1, 2).then(|| Change::Clear(keys.clone()));
         let changes = clear.into_iter().chain(keys.map(Change::Put)).collect();
-        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes)
+        Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes).sometimes_in_parts(random)
+    }
+
+    /// Lets one in three commits have parts, if its writes allow that: spans come first, no key
+    /// is written twice, and no insert follows a span.
+    fn sometimes_in_parts(mut self, random: &mut Random) -> Script {
+        let (first, rest) = self.changes.split_at(self.changes.len().min(1));
+        let has_span = first.iter().any(|it| it.key().is_none());
+        let mut keys = BTreeSet::from_iter(first.iter().filter_map(Change::key));
+        let may_follow = |change: &Change| {
+            let is_insert = matches!(change, Change::Insert(_));
+            change.key().is_some_and(|key| keys.insert(key)) && !(is_insert && has_span)
+        };
+        if !rest.is_empty() && rest.iter().all(may_follow) && random.chance(1, 3) {
+            self.part_size = 1 + random.below(rest.len() as u64) as u8;
+        }
+        self
+    }
+
+    /// Returns the writes of each call of its commit.
+    pub(super) fn parts(&self) -> Vec<&[Change]> {
+        match self.changes.split_at_checked(1) {
+            Some((first, rest)) if self.part_size > 0 => {
+                [first].into_iter().chain(rest.chunks(self.part_size.into())).collect()
+            }
+            _ => vec![&self.changes],
+        }
     }
 
     /// Returns the value that each written key has after the transaction with this number.
@@ -265,6 +313,14 @@ impl Script {
 }
 
 impl Change {
+    /// Returns its key, unless it has a span.
+    fn key(&self) -> Option<Key> {
+        match self {
+            Change::Put(key) | Change::Insert(key) | Change::Delete(key) => Some(*key),
+            Change::Clear(_) | Change::Fence(_) => None,
+        }
+    }
+
     /// Returns the write of the transaction with this number.
     pub fn write(&self, id: Id) -> Write {
         match self {
@@ -317,7 +373,17 @@ fn draw_keys(first: Key, random: &mut Random) -> Range<Key> {
     start..start + 1 + random.below((KEYS - start).into()) as Key
 }
 
-fn draw_step(random: &mut Random) -> Step {
+fn draw_step(mode: Mode, random: &mut Random) -> Step {
+    match mode {
+        Mode::Locked(_) if random.chance(1, 5) => {
+            let step = if random.chance(2, 3) { Step::Undo } else { Step::Downgrade };
+            return step((0..=random.below(3)).map(|_| draw_key(random)).collect());
+        }
+        Mode::Past(_) if random.chance(1, 2) => {
+            return Step::Feed { keys: draw_keys(0, random), millis: 100 << random.below(5) };
+        }
+        _ => {}
+    }
     if random.chance(2, 3) {
         // A call without keys confirms the locks, and one with many exceeds an answer.
         let count = [0, 1, 1, 1, 2, 2, 3, 10][random.below(8) as usize];
@@ -362,6 +428,9 @@ impl Display for Script {
             match step {
                 Step::RollBack => f.write_str(" roll back")?,
                 Step::Get(keys) => write!(f, " get {keys:?}")?,
+                Step::Undo(keys) => write!(f, " lock and unlock {keys:?}")?,
+                Step::Downgrade(keys) => write!(f, " get and downgrade {keys:?}")?,
+                Step::Feed { keys, millis } => write!(f, " feed {keys:?} of {millis}ms")?,
                 Step::Scan { keys, limit, is_reversed, is_filtered } => {
                     let back = if *is_reversed { " back" } else { "" };
                     let odd = if *is_filtered { " odd" } else { "" };
@@ -377,6 +446,9 @@ impl Display for Script {
                 Change::Clear(keys) => write!(f, " clear {keys:?}")?,
                 Change::Fence(keys) => write!(f, " fence {keys:?}")?,
             }
+        }
+        if self.part_size > 0 {
+            write!(f, " in parts of {}", self.part_size)?;
         }
         if self.is_cancelled { f.write_str(" cancel") } else { Ok(()) }
     }

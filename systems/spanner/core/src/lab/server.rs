@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
-use served::{Connection, Input, Output, Peers, Served};
+use served::{Connection, Exit, Input, Output, Peers, Served};
 use simulator::timed::MILLIS;
 use spanner_keys::Timestamp;
 
@@ -114,7 +114,12 @@ impl Server {
                     let connected = members.iter().map(|peer| peer.member).collect();
                     self.report(Connection::Connected(connected), out);
                 }
-                Output::Exit(_) => self.stop(out),
+                Output::Exit(reason) => {
+                    self.stop(out);
+                    if reason == Exit::Stopped {
+                        out.send_durable(self.deployment.address, Message::Stopped(me));
+                    }
+                }
                 _ => {}
             }
         }
@@ -208,12 +213,34 @@ impl Server {
             self.stop(out);
             out.save(Record::Emptied(joined.clone()));
             self.recover(Record::Emptied(joined));
-            self.pace = Pace::default();
-            (self.has_exited, self.peers) = (false, Peers::default());
             // A crash that undoes this is harmless: the new member has nothing durable either.
-            self.start(out);
+            self.start_again(out);
         }
         out.send_durable(self.deployment.address, Message::Synced(id));
+    }
+
+    /// Starts a member again that has stopped, unless its disk was emptied since.
+    fn restart(&mut self, member: NodeId, out: &mut Out<Self>) {
+        let Some(old) = self.node.take_if(|node| self.has_exited && node.member.id() == member)
+        else {
+            return;
+        };
+        for record in
+            [Record::Checkpoint].into_iter().chain(old.records().into_iter().map(Record::Node))
+        {
+            out.save(record.clone());
+            self.recover(record);
+        }
+        self.drive.end_jobs();
+        self.audit = Audit::default();
+        self.start_again(out);
+    }
+
+    fn start_again(&mut self, out: &mut Out<Self>) {
+        self.pace = Pace::default();
+        self.has_exited = false;
+        self.peers = Peers::default();
+        self.start(out);
     }
 
     /// Replaces the log of the node by a checkpoint, if one is due.
@@ -306,6 +333,7 @@ impl Process for Server {
             Message::Refused(by, to) if self.runs(to) => {
                 self.report(Connection::RemovedBy(by), out);
             }
+            Message::Stopped(member) => self.restart(member, out),
             Message::Timed(began) => self.end_timed_sync(began, out),
             Message::Synced(id) => out.indicate(Response::Answer(id, true)),
             Message::Node(..) | Message::Refused(..) => {}

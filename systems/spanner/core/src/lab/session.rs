@@ -4,13 +4,17 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use spanner_keys::{
-    PATIENT, Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction,
-    TransactionNumber, View,
+    Lock, PATIENT, Page, Part, Read, Refusal, Request, Response, Scan, Span, Timestamp,
+    Transaction, TransactionNumber, View, feed,
 };
 
+use super::feeds::Feed;
 use super::script::{
     Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
 };
+
+/// The bit in the number of a transaction that unlocks or downgrades.
+pub(super) const HAS_SAVEPOINTS: TransactionNumber = 1 << 62;
 
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -27,35 +31,83 @@ pub(super) struct Session {
     rest: Option<Span>,
     rows: Vec<(Key, Id)>,
     pub(super) seen: Observations,
+    savepoint: Savepoint,
+    /// The current read of a feed, and those that are complete.
+    feed: Option<Feed>,
+    pub(super) feeds: Vec<Feed>,
+    /// The number of parts of its commit that have succeeded.
+    parts: usize,
+}
+
+/// The progress of a step that unlocks or downgrades.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Savepoint {
+    Unmarked,
+    /// The next call reads.
+    Marked(u64),
+    /// The next call goes back to this mark.
+    Read(u64),
 }
 
 impl Session {
     pub(super) fn new(id: Id, script: Script, known: Timestamp) -> Session {
         let view = (script.mode == Mode::Strong).then_some(View::Strong);
-        Session { id, script, view, known, step: 0, rest: None, rows: Vec::new(), seen: Vec::new() }
+        Session {
+            id,
+            script,
+            view,
+            known,
+            step: 0,
+            rest: None,
+            rows: Vec::new(),
+            seen: Vec::new(),
+            savepoint: Savepoint::Unmarked,
+            feed: None,
+            feeds: Vec::new(),
+            parts: 0,
+        }
     }
 
     /// Returns the number of its transaction.
     pub(super) fn number(&self) -> TransactionNumber {
-        if self.script.is_patient { self.id | PATIENT } else { self.id }
+        let goes_back = |step: &Step| matches!(step, Step::Undo(_) | Step::Downgrade(_));
+        let has_savepoints = self.script.steps.iter().any(goes_back);
+        let number = if has_savepoints { self.id | HAS_SAVEPOINTS } else { self.id };
+        if self.script.is_patient { number | PATIENT } else { number }
     }
 
-    /// Returns whether the next call is the commit.
-    pub(super) fn is_committing(&self) -> bool {
+    /// Returns whether the next call is the commit, or a part of it.
+    pub(super) fn is_writing(&self) -> bool {
         matches!(self.view, Some(View::Locked(..))) && self.step == self.script.steps.len()
+    }
+
+    /// Returns whether the next call can commit the transaction.
+    pub(super) fn is_committing(&self) -> bool {
+        self.is_writing() && self.parts + 1 == self.script.parts().len()
     }
 
     /// Returns the next call.
     pub(super) fn call(&self) -> Request {
         let (Some(view), known) = (self.view, self.known) else { return Request::Now };
         let reads = match (self.script.steps.get(self.step), view) {
-            (None, View::Locked(transaction, _)) => {
-                let writes = self.script.changes.iter().map(|it| it.write(self.id)).collect();
-                return Request::Commit { transaction, known, writes };
-            }
+            (None, View::Locked(transaction, _)) => return self.commit(transaction),
             (Some(Step::RollBack), _) => return Request::Abort(self.number()),
             (None, _) => Vec::new(),
-            (Some(Step::Get(keys)), _) => keys.iter().map(|key| Read::Get(encode(*key))).collect(),
+            (Some(step @ (Step::Undo(keys) | Step::Downgrade(keys))), View::Locked(it, _)) => {
+                match (self.savepoint, step) {
+                    (Savepoint::Unmarked, _) => return Request::Mark,
+                    (Savepoint::Marked(_), _) => gets(keys),
+                    (Savepoint::Read(mark), Step::Undo(_)) => return Request::Unlock(it, mark),
+                    (Savepoint::Read(mark), _) => return Request::Downgrade(it, mark),
+                }
+            }
+            (Some(Step::Get(keys) | Step::Undo(keys) | Step::Downgrade(keys)), _) => gets(keys),
+            (Some(Step::Feed { keys, millis }), _) => vec![Read::Scan(Scan {
+                span: self.rest.clone().unwrap_or_else(|| span(keys)),
+                is_reversed: false,
+                limit: 1,
+                filter: Some(feed::filter(self.feed_times(*millis).start)),
+            })],
             (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), _) => {
                 vec![Read::Scan(Scan {
                     span: self.rest.clone().unwrap_or_else(|| span(keys)),
@@ -66,6 +118,11 @@ impl Session {
             }
         };
         let view = match view {
+            View::Locked(transaction, _)
+                if matches!(self.script.steps[self.step], Step::Downgrade(_)) =>
+            {
+                View::Locked(transaction, Lock::Exclusive)
+            }
             View::Locked(transaction, lock) if self.script.waiting == Waiting::Skips => {
                 View::Tried(transaction, lock)
             }
@@ -74,9 +131,27 @@ impl Session {
         Request::Read { view, known, reads }
     }
 
+    fn commit(&self, transaction: Transaction) -> Request {
+        let (parts, known) = (self.script.parts(), self.known);
+        let writes = parts[self.parts].iter().map(|it| it.write(self.id)).collect();
+        let part = match self.parts {
+            _ if parts.len() == 1 => return Request::Commit { transaction, known, writes },
+            0 => Part::First,
+            _ if self.is_committing() => Part::Last,
+            _ => Part::Middle,
+        };
+        Request::CommitPart { transaction, known, writes, part }
+    }
+
+    /// Returns the time after which a feed begins, and the time of its read.
+    fn feed_times(&self, millis: u16) -> Range<Timestamp> {
+        let Some(View::At(at)) = self.view else { panic!("A feed needs a time in the past.") };
+        Timestamp(at.0.saturating_sub(u64::from(millis) * 1_000))..at
+    }
+
     /// Takes the result of the last call, and returns the outcome if the transaction has ended.
     pub(super) fn answer(&mut self, result: Result<Response, Refusal>) -> Option<Outcome> {
-        let is_committing = self.is_committing();
+        let (is_writing, is_committing) = (self.is_writing(), self.is_committing());
         match result {
             Ok(Response::Now(earliest, latest)) if self.view.is_none() => {
                 self.view = Some(match self.script.mode {
@@ -95,8 +170,17 @@ impl Session {
             Err(Refusal::Busy) if self.script.waiting != Waiting::Withdraws => {
                 Some(Outcome::Malformed("a call fails as withdrawn, and was not".into()))
             }
-            Err(Refusal::Busy) if !is_committing => self.leave_step(),
-            Ok(Response::Read { at, pages }) if !is_committing => {
+            Err(Refusal::Busy) if !is_writing => self.leave_step(),
+            Ok(Response::Mark(mark)) if self.savepoint == Savepoint::Unmarked => {
+                self.savepoint = Savepoint::Marked(mark);
+                None
+            }
+            Ok(Response::Done) if matches!(self.savepoint, Savepoint::Read(_)) => self.leave_step(),
+            Ok(Response::Done) if is_writing && !is_committing => {
+                self.parts += 1;
+                None
+            }
+            Ok(Response::Read { at, pages }) if !is_writing => {
                 self.read(at, &pages).unwrap_or_else(|why| Some(Outcome::Malformed(why)))
             }
             Ok(Response::Committed(at)) if is_committing => Some(self.done(at)),
@@ -109,7 +193,7 @@ impl Session {
             }
             Err(Refusal::Fenced(at)) => {
                 self.known = at;
-                is_committing.then(|| Outcome::Failed("fenced".into()))
+                is_writing.then(|| Outcome::Failed("fenced".into()))
             }
             Err(Refusal::Unknown(_)) if is_committing => Some(Outcome::Unknown),
             Err(refusal) => Some(Outcome::Failed(format!("{refusal:?}"))),
@@ -122,8 +206,14 @@ impl Session {
         pages.iter().zip(&reads).any(|(page, read)| page.is_skipped(read))
     }
 
-    /// Goes on without the results of the current step. The earlier ones must stay valid.
+    /// Goes on after the last read of a step, even without its results. The earlier ones must stay
+    /// valid.
     fn leave_step(&mut self) -> Option<Outcome> {
+        if let Savepoint::Marked(mark) = self.savepoint {
+            self.savepoint = Savepoint::Read(mark);
+            return None;
+        }
+        self.savepoint = Savepoint::Unmarked;
         self.step += 1;
         self.rest = None;
         self.rows.clear();
@@ -142,7 +232,17 @@ impl Session {
             (view, at) => return Err(format!("a read of {view:?} has the time {at:?}")),
         }
         match (self.script.steps.get(self.step).cloned(), pages) {
-            (Some(Step::Get(keys)), _) if keys.len() == pages.len() => {
+            (Some(Step::Undo(_)), _) => _ = self.leave_step(),
+            (Some(Step::Feed { keys, millis }), [page]) => {
+                let times = self.feed_times(millis);
+                self.feed.get_or_insert(Feed::new(keys, times.start, times.end)).add(page)?;
+                self.rest.clone_from(&page.rest);
+                if self.rest.is_none() {
+                    self.feeds.extend(self.feed.take());
+                    self.leave_step();
+                }
+            }
+            (Some(Step::Get(keys) | Step::Downgrade(keys)), _) if keys.len() == pages.len() => {
                 for (key, page) in keys.into_iter().zip(pages) {
                     match rows_of(page)?[..] {
                         [] => self.seen.push((key, None)),
@@ -150,7 +250,7 @@ impl Session {
                         _ => return Err(format!("a read of key {key} returns {page:?}")),
                     }
                 }
-                self.step += 1;
+                self.leave_step();
             }
             (Some(Step::Scan { keys, limit, is_reversed, is_filtered }), [page]) => {
                 self.rows.extend(rows_of(page)?);
@@ -192,6 +292,15 @@ impl Session {
         (self.step, self.rest) = (self.step + 1, None);
         if matched == rows.len() { Ok(()) } else { Err(format!("a scan returns {rows:?}")) }
     }
+}
+
+/// Returns the number of the request that runs a transaction.
+pub(super) fn id_of(number: TransactionNumber) -> Id {
+    number & !(PATIENT | HAS_SAVEPOINTS)
+}
+
+fn gets(keys: &[Key]) -> Vec<Read> {
+    keys.iter().map(|key| Read::Get(encode(*key))).collect()
 }
 
 fn rows_of(page: &Page) -> Result<Vec<(Key, Id)>, String> {
