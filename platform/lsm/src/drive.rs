@@ -22,6 +22,8 @@ pub struct Drive {
     pub busy: BTreeSet<String>,
     /// Whether every read fails.
     pub fails_reads: bool,
+    /// Whether every write fails.
+    pub fails_writes: bool,
 }
 
 /// Access to a drive. Its clones share that drive.
@@ -77,6 +79,9 @@ impl Files for Mount {
 
     fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
         let mut drive = self.0.borrow_mut();
+        if drive.fails_writes {
+            return Err(Error::Failed("input/output error".into()));
+        }
         let room = drive.capacity.map_or(usize::MAX, |it| it.saturating_sub(drive.used()));
         let content = drive.files.get_mut(name).ok_or(Error::Missing)?;
         assert_eq!(content.len() as u64, offset, "A tree only appends.");

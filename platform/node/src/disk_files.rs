@@ -11,6 +11,7 @@ use files::{Error, Files, Space};
 
 use crate::atomic_file::sync_name;
 use crate::gate::{DiskState, Gate};
+use crate::health::watched;
 use crate::histogram::Histogram;
 use crate::{health, private};
 
@@ -81,7 +82,8 @@ impl DiskFiles {
         {
             return Ok(file.clone());
         }
-        let file = Arc::new(self.check(File::options().write(true).open(self.root.join(name)))?);
+        let file =
+            Arc::new(self.perform(|| File::options().write(true).open(self.root.join(name)))?);
         if self.is_sole_writer {
             self.kept = Some((name.into(), file.clone()));
         }
@@ -118,12 +120,18 @@ impl DiskFiles {
     /// Runs a sync. After a failure nobody knows what is durable, so a full disk counts as failed.
     fn sync_with(&self, sync: impl FnOnce() -> io::Result<()>) -> Result<(), Error> {
         let began = Instant::now();
-        let synced = self.gate.as_deref().map_or(Ok(()), Gate::pass).and_then(|()| sync());
+        let pass = || self.gate.as_deref().map_or(Ok(()), Gate::pass);
+        let synced = watched(|| pass().and_then(|()| sync()));
         synced.map_err(|error| self.failure(&error))?;
         if let Some(times) = &self.sync_times {
             times.add(began.elapsed());
         }
         Ok(())
+    }
+
+    /// Runs an operation that may wait for the disk.
+    fn perform<T>(&self, operation: impl FnOnce() -> io::Result<T>) -> Result<T, Error> {
+        self.check(watched(operation))
     }
 
     fn check<T>(&self, result: io::Result<T>) -> Result<T, Error> {
@@ -148,7 +156,7 @@ impl Files for DiskFiles {
     fn create(&mut self, name: &str) -> Result<(), Error> {
         self.kept = None;
         let create = || private::create(self.root.join(name)).map(drop);
-        match self.check(create()) {
+        match self.perform(create) {
             // An operator may have removed the subdirectories of a running node.
             Err(Error::Missing) if name.contains('/') => {
                 self.check(self.create_subdirectories().and_then(|()| create()))
@@ -158,8 +166,7 @@ impl Files for DiskFiles {
     }
 
     fn read(&self, name: &str, offset: u64, length: usize) -> Result<Vec<u8>, Error> {
-        let file = self.check(File::open(self.root.join(name)))?;
-        self.check((self.read_at)(&file, offset, length))
+        self.perform(|| (self.read_at)(&File::open(self.root.join(name))?, offset, length))
     }
 
     fn write(&mut self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), Error> {
@@ -171,12 +178,12 @@ impl Files for DiskFiles {
             self.check(file.write_all_at(&bytes[..bytes.len() / 2], offset))?;
             return Err(Error::Full);
         }
-        self.check((self.write_at)(&file, bytes, offset))
+        self.perform(|| (self.write_at)(&file, bytes, offset))
     }
 
     fn truncate(&mut self, name: &str, length: u64) -> Result<(), Error> {
         let file = self.open(name)?;
-        self.check(file.set_len(length))
+        self.perform(|| file.set_len(length))
     }
 
     fn sync(&mut self, name: &str) -> Result<(), Error> {
@@ -193,12 +200,12 @@ impl Files for DiskFiles {
 
     fn rename(&mut self, from: &str, to: &str) -> Result<(), Error> {
         self.kept = None;
-        self.check(fs::rename(self.root.join(from), self.root.join(to)))
+        self.perform(|| fs::rename(self.root.join(from), self.root.join(to)))
     }
 
     fn remove(&mut self, name: &str) -> Result<(), Error> {
         self.kept = None;
-        self.check(fs::remove_file(self.root.join(name)))
+        self.perform(|| fs::remove_file(self.root.join(name)))
     }
 
     fn sync_name(&mut self, name: &str) -> Result<(), Error> {
@@ -264,6 +271,24 @@ mod tests {
                 assert_eq!(step(&mut real, seed), step(&mut simulated, seed), "step {seed}");
             }
         }
+    }
+
+    #[test]
+    fn a_read_that_hangs_is_a_stall() {
+        let root = tempfile::tempdir().unwrap();
+        let (pipe, files) = (root.path().join("a"), DiskFiles::new(root.path(), None));
+        let made = std::process::Command::new("mkfifo").arg(&pipe).status().unwrap();
+        assert!(made.success());
+        // It cannot open the pipe until that has a writer.
+        let reader = std::thread::spawn(move || files.read("a", 0, 1));
+        let mut watch = health::StallWatch::default();
+        let deadline = Instant::now() + std::time::Duration::from_secs(60);
+        while !watch.look() {
+            assert!(Instant::now() < deadline, "The watch sees no stall.");
+            std::thread::yield_now();
+        }
+        drop(File::options().write(true).open(pipe).unwrap());
+        assert!(reader.join().unwrap().is_err());
     }
 
     #[test]

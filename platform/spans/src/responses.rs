@@ -4,7 +4,7 @@
 //! protocol's errors mean. Unlike spans, the counts are not sampled. Counting takes no lock.
 
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 /// The most operations that are told apart. Redis has about 400 commands and subcommands.
 const SLOTS: usize = 1024;
@@ -17,6 +17,7 @@ pub const OTHER: &str = "other";
 
 static TABLE: [Slot; SLOTS] = [const { Slot::new() }; SLOTS];
 static OVERFLOW: Slot = Slot::new();
+static IS_LEADERLESS: AtomicBool = AtomicBool::new(false);
 
 /// How a request has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -74,6 +75,12 @@ impl Outcome {
         }
     }
 
+    /// Returns the outcome of a request that its client has given up, in a system with a leader.
+    /// It has this one if it may have waited for another client, which needs a leader.
+    pub fn unless_leaderless(self) -> Outcome {
+        if IS_LEADERLESS.load(Relaxed) { Outcome::Failed } else { self }
+    }
+
     /// Returns its label in metrics.
     pub fn name(self) -> &'static str {
         match self {
@@ -105,6 +112,11 @@ pub fn count(operation: &str, outcome: Outcome) {
     let is_own = |slot: &&Slot| **slot.operation.get_or_init(|| operation.into()) == *operation;
     let slot = if operation == OTHER { None } else { slots.find(is_own) };
     slot.unwrap_or(&OVERFLOW).counts[outcome as usize].fetch_add(1, Relaxed);
+}
+
+/// Notes whether the node of this process lacks a leader; see [`Outcome::unless_leaderless`].
+pub fn set_leaderless(is_leaderless: bool) {
+    IS_LEADERLESS.store(is_leaderless, Relaxed);
 }
 
 /// Returns the counts of all operations so far. [`OTHER`] is always among them.

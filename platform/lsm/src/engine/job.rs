@@ -37,7 +37,7 @@ pub trait Read {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Job<R> {
-    /// Removes all files but these. It is the first job after a start.
+    /// Removes all files but these. It is the first job after a start, and is repeated if it fails.
     RemoveOrphans(BTreeSet<FileId>),
     /// Writes a file.
     Flush(Box<Flush>),

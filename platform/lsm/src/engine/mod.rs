@@ -48,7 +48,7 @@ const MAX_OVERTAKING_READS: usize = 256;
 /// The storage engine. `T` names a tree, `W` holds those who wait for a block, and `R` is a read of
 /// the owner.
 ///
-/// Invariant: once the first job has removed the orphans, each file on the disk is in `files`, or
+/// Invariant: once a job has removed the orphans, each file on the disk is in `files`, or
 /// a job writes or removes it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Engine<T, W, R> {
@@ -61,6 +61,9 @@ pub struct Engine<T, W, R> {
     readers: BTreeMap<FileId, usize>,
     /// The tick before which no file counts as unused, if the last removal has failed.
     retry_removal_at: Option<u64>,
+    /// The tick from which it looks for orphans again, if that has failed. It is the last of all
+    /// ticks while the next attempt runs.
+    retry_orphans_at: Option<u64>,
     cache: Cache<FileId>,
     /// The first block of each unfinished fetch.
     awaited: BTreeMap<BlockId, W>,
@@ -156,6 +159,7 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
             files: BTreeMap::new(),
             readers: BTreeMap::new(),
             retry_removal_at: None,
+            retry_orphans_at: None,
             cache: Cache::default(),
             awaited: BTreeMap::new(),
             changes: VecDeque::new(),
@@ -171,6 +175,10 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     /// Takes the files of the recovered trees, and removes all others. The log must be durable.
     pub fn start<'a>(&mut self, files: impl Iterator<Item = &'a File>) {
         self.files.extend(files.map(|file| (file.id(), file.length())));
+        self.remove_orphans();
+    }
+
+    fn remove_orphans(&mut self) {
         self.changes.push_back(Job::RemoveOrphans(self.files.keys().copied().collect()));
     }
 
@@ -178,6 +186,12 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
     pub fn tick(&mut self) {
         self.now += 1;
         self.scrub.debt = self.scrub.debt.saturating_sub(self.limits.scrub_bytes.max(1));
+        // The file of a running flush would pass for an orphan.
+        if self.retry_orphans_at.is_some_and(|it| self.now >= it) && self.flushing_tree().is_none()
+        {
+            self.retry_orphans_at = Some(u64::MAX);
+            self.remove_orphans();
+        }
     }
 
     /// Returns its work since its start.
@@ -256,10 +270,15 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
             (Job::Reread(file, _), it) => self.end_reread(file, matches!(it, Outcome::Intact)),
             (Job::Remove(files), outcome) => self.end_removal(files, outcome),
             (Job::RemoveOrphans(_), Outcome::Missing(files)) => {
+                self.retry_orphans_at = None;
                 let reasons = files.iter().map(|it| (*it, format!("the file {it} is missing")));
                 vec![Event::Unreadable(reasons.collect())]
             }
-            (Job::RemoveOrphans(_), outcome) => vec![outcome.into_failure()],
+            (Job::RemoveOrphans(_), outcome) => {
+                let retry_at = self.now + self.limits.flush_pause;
+                let has_warned = self.retry_orphans_at.replace(retry_at).is_some();
+                if has_warned { Vec::new() } else { vec![outcome.into_failure()] }
+            }
         }
     }
 

@@ -263,8 +263,6 @@ impl Owner {
         }
         self.engine = Engine::new(self.limits);
         self.engine.start(files_of(&self.replicas));
-        // A failure of the first job would leave stray files until the next start.
-        self.run_job(false);
     }
 
     fn tick(&mut self) {
@@ -367,7 +365,11 @@ impl Owner {
         self.disk.take_power_cut();
         match (&job, &outcome) {
             (Job::Reread(file, _), _) if fails => _ = self.unlucky.insert(*file),
-            (_, Outcome::Missing(ids)) => assert!(ids.iter().all(|it| self.rotten.contains(it))),
+            (_, Outcome::Missing(ids)) => {
+                // A later attempt also names the unused files that may be gone.
+                let used = self.file_ids();
+                assert!(ids.iter().all(|it| self.rotten.contains(it) || !used.contains(it)));
+            }
             (Job::Flush(_), Outcome::Flushed(..)) => self.history.failure = None,
             (Job::Flush(_), Outcome::Failed(error)) => {
                 self.history.failure = Some(error.clone());

@@ -9,11 +9,12 @@ use std::time::{Duration, Instant};
 
 use model::NodeId;
 use served::Report;
+use spans::responses;
 
 use super::clock::Clock;
 use crate::engine::Protocol;
 use crate::gate::Gate;
-use crate::health::{Health, Measurement, Space, SyncMeter};
+use crate::health::{Health, Measurement, Space, StallWatch, SyncMeter};
 use crate::log::{Identity, Log, incomplete_checkpoint_bytes};
 use crate::status::Status;
 
@@ -69,10 +70,13 @@ impl DiskGuard {
         };
         health.update(&instruments.measure());
         let (_stop, stopped) = mpsc::channel();
+        let mut stalls = StallWatch::default();
         let work = move || {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) && !is_stopping()
             {
+                health.set_stall(stalls.look());
                 health.update(&instruments.measure());
+                responses::set_leaderless(instruments.status.leader().is_none());
                 if let Some(successor) = health.take_successor() {
                     instruments.status.request_transfer(successor);
                 }

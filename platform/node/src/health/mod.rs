@@ -8,6 +8,7 @@ mod pace;
 #[cfg(test)]
 mod simulation;
 mod space;
+mod stalls;
 mod verdict;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use guard::Guard;
 pub(crate) use guard::Measurement;
 pub use pace::SyncMeter;
 pub use space::Space;
+pub(crate) use stalls::{StallWatch, watched};
 pub(crate) use verdict::Vitals;
 
 /// The pause of a log between two attempts to get a segment on a disk without room.
@@ -59,6 +61,8 @@ struct State {
     guard: Guard,
     problems: BTreeMap<&'static str, Problem>,
     is_log_waiting: bool,
+    /// Whether an operation on a data file does not end.
+    has_stall: bool,
     is_stopping: bool,
 }
 
@@ -74,9 +78,10 @@ impl Health {
     }
 
     /// Returns whether this node's syncs have been much slower than those of most peers for a
-    /// while. It should then lead nothing.
+    /// while, or an operation on a data file hangs. It should then lead nothing.
     pub fn is_disk_slow(&self) -> bool {
-        lock(&self.state).guard.is_disk_slow()
+        let state = lock(&self.state);
+        state.has_stall || state.guard.is_disk_slow()
     }
 
     /// Returns whether the node is paused, because the disk has no room for its log.
@@ -168,12 +173,21 @@ impl Health {
         lock(&self.state).guard.take_successor()
     }
 
+    pub(crate) fn set_stall(&self, has_stall: bool) {
+        lock(&self.state).has_stall = has_stall;
+    }
+
     /// Draws the conclusions from a measurement, and logs what has changed.
     pub(crate) fn update(&self, measurement: &Measurement) {
         let mut state = lock(&self.state);
         state.space = measurement.space;
         let witness = state.guard.update(measurement);
         let Vitals { is_disk_full, blocker, .. } = state.guard.vitals();
+        let slowness = if state.has_stall {
+            Some("a read, write or sync of a data file hangs: check the disk")
+        } else {
+            state.guard.is_disk_slow().then_some("its disk is much slower than those of its peers")
+        };
         drop(state);
 
         let has_lacked_room = self.lacks_room.swap(is_disk_full || blocker.is_some(), Relaxed);
@@ -190,8 +204,7 @@ impl Health {
             ))
         };
         self.set("clock", witness.map(describe));
-        let slow = || Problem::Impaired("its disk is much slower than those of its peers".into());
-        self.set("slow-disk", self.is_disk_slow().then(slow));
+        self.set("slow-disk", slowness.map(|why| Problem::Impaired(why.into())));
     }
 
     /// Pauses a log that has no room. Returns whether it should try again.

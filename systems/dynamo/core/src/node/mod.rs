@@ -221,6 +221,8 @@ pub struct Node {
     attempts: BTreeMap<u64, origin::Attempt>,
     gathering: gathering::Gathering,
     stops: stopping::Stops,
+    /// Whether its driver finds its disk slow.
+    is_disk_slow: bool,
     pace: slowness::Pace,
     fences: fences::PendingFences,
     grace: grace::GracePeriods,
@@ -269,6 +271,7 @@ impl Node {
             fences: fences::PendingFences::new(settings.batch),
             gathering: gathering::Gathering::default(),
             stops: stopping::Stops::default(),
+            is_disk_slow: false,
             pace: slowness::Pace::Usual,
             grace: grace::GracePeriods::default(),
             unfinished: unfinished::UnfinishedWrites::default(),

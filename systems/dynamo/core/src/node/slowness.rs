@@ -63,7 +63,13 @@ pub(super) struct Announcement {
 
 impl Node {
     pub(super) fn set_slow_disk(&mut self, is_slow: bool, out: &mut Out<Self>) {
-        match (is_slow, &self.pace) {
+        self.is_disk_slow = is_slow;
+        self.review_pace(out);
+    }
+
+    /// Begins to step back, or returns. A disk that takes no data file is as bad as a slow one.
+    fn review_pace(&mut self, out: &mut Out<Self>) {
+        match (self.is_disk_slow || self.engine.is_stuck(), &self.pace) {
             (true, Pace::Usual) => {
                 self.set_pace(Pace::Asking { understood_by: BTreeSet::new() }, out);
             }
@@ -93,6 +99,7 @@ impl Node {
     }
 
     pub(super) fn tick_pace(&mut self, out: &mut Out<Self>) {
+        self.review_pace(out);
         // The announcement of a peer may have expired with this tick.
         self.resume_parked(out);
         if self.pace != Pace::Usual {

@@ -3,7 +3,7 @@
 use dynamo::node::{FileMessage, Message};
 use dynamo::request::Quorum;
 
-use crate::stored::{Cluster, NODES, preference};
+use crate::stored::{Cluster, Disk, NODES, preference};
 
 const CLIENTS: usize = 8;
 const MAX_WRITES: usize = 1_500;
@@ -40,6 +40,22 @@ fn writers_slow_down_to_the_pace_of_the_slowest_disk_and_fail_without_its_report
     };
     let (writes, _) = first_failure(MAX_WRITES, is_report).unwrap();
     assert_eq!(first_failure(MAX_WRITES.min(2 * writes), |_| false), None);
+}
+
+#[test]
+fn a_node_that_cannot_write_its_files_leaves_its_keys_to_the_others() {
+    let mut cluster = Cluster::new(32_000);
+    Disk(NODES[0]).mount().with(|drive| drive.fails_writes = true);
+    let value = "x".repeat(1_000);
+    let mut write = |key: usize| {
+        let id = cluster.send(NODES[1], (2, 2), &format!("set k{key} {value}"));
+        cluster.run(100);
+        cluster.take_reply(id)
+    };
+    (0..150).for_each(|key| drop(write(key)));
+    for key in 150..200 {
+        assert_eq!(write(key).as_deref(), Some("OK"), "k{key}");
+    }
 }
 
 /// Lets time pass while the last primary of `k` reports a backlog to the first one.

@@ -29,6 +29,8 @@ pub(super) struct Deployment {
     pub(super) skew: Duration,
     /// One in this many jobs on files is slow, or none if it is 0.
     pub(super) slow_jobs: u32,
+    /// One in this many meets an error of the disk, or none if it is 0.
+    pub(super) failing_jobs: u32,
 }
 
 impl Deployment {

@@ -324,7 +324,16 @@ impl Server {
             assert!(!self.drive.files.contains_key(&flush.id().name()), "A file is written once.");
         }
         let mut view = self.drive.rotten_view();
-        view.with(|copy| copy.capacity = is_full.then_some(0));
+        let odds = self.deployment.failing_jobs;
+        let fails = !self.has_healed && odds > 0 && out.choose(odds) == odds - 1;
+        view.with(|copy| {
+            copy.capacity = is_full.then_some(0);
+            copy.fails_reads = fails;
+            copy.fails_writes = fails;
+            if fails {
+                copy.busy.extend(copy.files.keys().cloned());
+            }
+        });
         work.outcome = Some(work.job.run(&mut view));
         if let (Job::Read(FileRead::Export(..)), Some(Outcome::Unreadable(why))) =
             (&work.job, &work.outcome)

@@ -30,7 +30,7 @@ struct Value {
 impl Feed {
     /// Returns an empty read of the commits after `since` and up to `at`.
     pub(super) fn new(keys: Range<Key>, since: Timestamp, at: Timestamp) -> Feed {
-        let times = since.0 + 1..at.0 + 1;
+        let times = since.0 + 1..at.0.max(since.0) + 1;
         Feed { keys, times, values: BTreeSet::new(), cuts: BTreeMap::new() }
     }
 

@@ -201,6 +201,8 @@ parameters! {
         /// One in this many jobs on files is slow, and clients change a range meanwhile. With 0,
         /// none is.
         slow_jobs: u32 = 64 => [0, 8],
+        /// One in this many jobs on files meets an error that passes. With 0, none does.
+        failing_jobs: u32 = 0 => [4, 32],
         /// The most keys that a node locks by their hashes, in place of spans.
         hashed_locks: usize = 0 => [2, 1_000],
         /// The weight of the applied commands that the cluster's own log keeps for others.
@@ -254,7 +256,7 @@ impl Exhibit for Server {
         let (servers, founders) = (lab.nodes as u16, founders(lab));
         let settings = Settings { locality: locality(&lab.own, address), ..settings(&lab.own) };
         let mutant = lab.mutant;
-        let Tuning { bound, skew, slow_jobs, .. } = lab.own;
+        let Tuning { bound, skew, slow_jobs, failing_jobs, .. } = lab.own;
         let voter_limit = voter_limit(&lab.own);
         Server::new(Deployment {
             address,
@@ -267,6 +269,7 @@ impl Exhibit for Server {
             bound,
             skew,
             slow_jobs,
+            failing_jobs,
         })
     }
 

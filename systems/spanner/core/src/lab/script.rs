@@ -97,6 +97,13 @@ pub enum Step {
         /// The time that it looks back, in milliseconds.
         millis: u16,
     },
+    /// Reads the latest value of a key, unless that was written recently.
+    Unchanged {
+        /// The key.
+        key: Key,
+        /// The time that it looks back, in milliseconds.
+        millis: u16,
+    },
 }
 
 /// A write of a transaction.
@@ -380,7 +387,11 @@ fn draw_step(mode: Mode, random: &mut Random) -> Step {
             return step((0..=random.below(3)).map(|_| draw_key(random)).collect());
         }
         Mode::Past(_) if random.chance(1, 2) => {
-            return Step::Feed { keys: draw_keys(0, random), millis: 100 << random.below(5) };
+            let millis = 100 << random.below(5);
+            if random.chance(1, 3) {
+                return Step::Unchanged { key: draw_key(random), millis };
+            }
+            return Step::Feed { keys: draw_keys(0, random), millis };
         }
         _ => {}
     }
@@ -430,6 +441,7 @@ impl Display for Script {
                 Step::Get(keys) => write!(f, " get {keys:?}")?,
                 Step::Undo(keys) => write!(f, " lock and unlock {keys:?}")?,
                 Step::Downgrade(keys) => write!(f, " get and downgrade {keys:?}")?,
+                Step::Unchanged { key, millis } => write!(f, " get {key} if {millis}ms old")?,
                 Step::Feed { keys, millis } => write!(f, " feed {keys:?} of {millis}ms")?,
                 Step::Scan { keys, limit, is_reversed, is_filtered } => {
                     let back = if *is_reversed { " back" } else { "" };

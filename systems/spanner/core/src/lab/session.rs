@@ -102,6 +102,10 @@ impl Session {
                 }
             }
             (Some(Step::Get(keys) | Step::Undo(keys) | Step::Downgrade(keys)), _) => gets(keys),
+            (Some(Step::Unchanged { key, millis }), _) => {
+                let view = View::Unchanged(self.id, self.feed_times(*millis).start);
+                return Request::Read { view, known, reads: gets(&[*key]) };
+            }
             (Some(Step::Feed { keys, millis }), _) => vec![Read::Scan(Scan {
                 span: self.rest.clone().unwrap_or_else(|| span(keys)),
                 is_reversed: false,
@@ -179,6 +183,15 @@ impl Session {
             Ok(Response::Done) if is_writing && !is_committing => {
                 self.parts += 1;
                 None
+            }
+            Err(Refusal::Changed) => self.leave_step(),
+            Ok(Response::Read { at: Some(at), .. })
+                if let Some(&Step::Unchanged { key, millis }) =
+                    self.script.steps.get(self.step) =>
+            {
+                // It claims as much as an empty feed does.
+                self.feeds.push(Feed::new(key..key + 1, self.feed_times(millis).start, at));
+                self.leave_step()
             }
             Ok(Response::Read { at, pages }) if !is_writing => {
                 self.read(at, &pages).unwrap_or_else(|why| Some(Outcome::Malformed(why)))

@@ -1,6 +1,6 @@
 //! The span of a statement, which continues the `traceparent` in a comment of sqlcommenter.
 
-use spanner_sql::Error;
+use spanner_sql::{Error, code};
 use spans::Span;
 use spans::responses::Outcome;
 
@@ -35,6 +35,9 @@ pub fn outcome(result: &Result<(), Error>) -> Outcome {
     match result {
         Ok(()) => Outcome::Ok,
         Err(error) if FAILURES.iter().any(|it| error.code.starts_with(it)) => Outcome::Failed,
+        Err(error) if [code::CANCELED, code::LOCK_NOT_AVAILABLE].contains(&&*error.code) => {
+            Outcome::Rejected.unless_leaderless()
+        }
         Err(_) => Outcome::Rejected,
     }
 }

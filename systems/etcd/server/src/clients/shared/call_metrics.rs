@@ -98,14 +98,13 @@ impl CallMetrics {
 
 impl MethodMetrics {
     fn outcome(&self, code: Code, time: Duration) -> Outcome {
-        let [_, (_, service), (_, kind)] = &self.labels;
+        let [(_, name), _, (_, kind)] = &self.labels;
         // A stream, a lock and a campaign last until their client leaves.
-        let is_brief = kind == "unary" && service.starts_with("etcdserverpb.");
+        let is_brief = kind == "unary" && !matches!(name.as_str(), "Lock" | "Campaign");
         match code {
-            Code::Cancelled | Code::DeadlineExceeded if is_brief && time >= PATIENCE => {
-                Outcome::Failed
-            }
-            Code::Cancelled | Code::DeadlineExceeded => Outcome::Ok,
+            Code::Cancelled | Code::DeadlineExceeded if time < PATIENCE => Outcome::Ok,
+            Code::Cancelled | Code::DeadlineExceeded if is_brief => Outcome::Failed,
+            Code::Cancelled | Code::DeadlineExceeded => Outcome::Ok.unless_leaderless(),
             // etcd has this code for most errors of a request that have no other.
             Code::Unknown => Outcome::Rejected,
             _ => Outcome::of_grpc(code as i32),
@@ -147,6 +146,24 @@ impl Drop for CountedCall {
             let time = self.begun.elapsed();
             method.latencies.add(time);
             responses::count(&method.labels[0].1, method.outcome(self.code, time));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_that_is_given_up_has_failed_unless_it_may_wait_for_another_client() {
+        let metrics = CallMetrics::default();
+        let outcome = |path: &str| metrics.0[path].outcome(Code::Cancelled, PATIENCE);
+        assert_eq!(outcome("/v3lockpb.Lock/Unlock"), Outcome::Failed);
+        for is_leaderless in [true, false] {
+            responses::set_leaderless(is_leaderless);
+            for path in ["/v3lockpb.Lock/Lock", "/etcdserverpb.Lease/LeaseKeepAlive"] {
+                assert_eq!(outcome(path) == Outcome::Failed, is_leaderless, "{path}");
+            }
         }
     }
 }
