@@ -5,6 +5,7 @@
 //! recovers from it, and compares that with itself. No crash is needed to notice a loss.
 
 use model::Process;
+use replica::Record;
 use served::Served;
 
 use super::node::Inner;
@@ -31,8 +32,14 @@ impl CheckpointedLog {
 
     pub(super) fn append(&mut self, record: <Inner as Process>::Record) {
         self.records += 1;
-        if let Some(recovered) = &mut self.recovered {
-            recovered.recover(record);
+        let Some(recovered) = &mut self.recovered else { return };
+        let completed = match &record {
+            Record::State(part) if part.next.is_none() => part.slot,
+            _ => 0,
+        };
+        recovered.recover(record);
+        if applied(recovered) < completed {
+            self.loss = Some(format!("no state of slot {completed}"));
         }
     }
 
@@ -46,7 +53,6 @@ impl CheckpointedLog {
             self.loss = server.check_disk(recovered).err();
         }
         let mut recovered = self.empty.clone();
-        let applied = |it: &Inner| it.member().replica().applied();
         records.for_each(|record| recovered.recover(record));
         if applied(&recovered) == applied(server) && recovered.store() != server.store() {
             self.loss = Some("another store".into());
@@ -54,4 +60,8 @@ impl CheckpointedLog {
         self.recovered = Some(recovered);
         self.records = 0;
     }
+}
+
+fn applied(server: &Inner) -> u64 {
+    server.member().replica().applied()
 }

@@ -125,7 +125,8 @@ impl Range {
                 let value = entry.and_then(|it| Some(it.share(self.visible_value(&it, at)?)));
                 let rows = Vec::from_iter(value.map(|value| (key.clone(), value)));
                 budget.spend(rows.first());
-                let newest = entry.as_ref().map(time_of).unwrap_or_default();
+                // The collection may have dropped a removal up to the horizon.
+                let newest = entry.as_ref().map_or(self.head.horizon, time_of);
                 Seen { page: Page { rows, rest: None }, passed: Target::Key(key.clone()), newest }
             }
             Read::Get(_) => return Ok(None),

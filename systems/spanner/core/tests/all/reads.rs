@@ -102,3 +102,19 @@ fn a_scan_finds_an_old_version_far_behind_the_latest_one() {
     let rows = cluster.scan(0, View::At(time), forwards(span("a", "z")));
     assert_eq!(rows, [(bytes("k"), bytes("old"))]);
 }
+
+#[test]
+fn a_removal_counts_as_a_change_after_it_was_collected() {
+    let settings = Settings { is_balancing: false, split_bytes: 100_000, ..Settings::tiny() };
+    let mut cluster = Cluster::with(3, settings, None, 1);
+    let snapshot = cluster.write(0, vec![put("a", "1")]);
+    cluster.write(0, vec![Write::Delete(bytes("a"))]);
+    for round in 0..20 {
+        let outcome = cluster.call(1, get(View::Unchanged(0, snapshot), "a"));
+        assert_eq!(outcome, Err(Refusal::Changed), "round {round}");
+        cluster.run_for(500);
+        cluster.write(0, vec![put("b", "later")]);
+    }
+    let now = cluster.write(0, vec![put("b", "last")]);
+    assert!(cluster.call(1, get(View::Unchanged(0, now), "a")).is_ok());
+}
