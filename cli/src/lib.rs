@@ -17,6 +17,7 @@ mod maelstrom;
 mod measure;
 #[cfg(feature = "program")]
 mod presets;
+#[cfg(feature = "program")]
 mod program;
 #[cfg(feature = "program")]
 mod system_protocols;
