@@ -25,6 +25,10 @@ impl KeptCommands {
     }
 }
 
+/// The periods of the retry timer for which a leader keeps the state of an interrupted transfer:
+/// 30 s. A later offer would have another state, and the transfer would begin again.
+pub(super) const SPARE_PERIODS: u8 = 15;
+
 /// The states that this node sends and receives.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Transfers<B, M> {
@@ -39,6 +43,8 @@ pub(super) struct OfferedState<B, M> {
     pub state: State<M>,
     /// Whether a part was fetched since the retry timer last fired.
     pub is_in_use: bool,
+    /// The further periods of that timer for which a leader waits for the next fetch.
+    pub spare_periods: u8,
     /// The weight of the further commands that are kept for the nodes that fetch the state, or
     /// `None` if no node has begun to.
     pub held_weight: Option<u64>,
@@ -74,11 +80,16 @@ impl<B, M: Machine> Transfers<B, M> {
         *held <= state.machine.size()
     }
 
-    /// Drops the offered state if no node has fetched a part of it since the last call.
-    pub fn drop_unused_state(&mut self) {
-        self.offered.take_if(|state| !state.is_in_use);
-        if let Some(state) = &mut self.offered {
+    /// Drops the offered state if no node has fetched a part of it since the last call, unless a
+    /// leader may still resume a transfer.
+    pub fn drop_unused_state(&mut self, is_leader: bool) {
+        let Some(state) = &mut self.offered else { return };
+        if state.is_in_use {
             state.is_in_use = false;
+        } else if is_leader && state.spare_periods > 0 {
+            state.spare_periods -= 1;
+        } else {
+            self.offered = None;
         }
     }
 }

@@ -171,6 +171,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 base,
                 state: self.state.clone(),
                 is_in_use: true,
+                spare_periods: 0,
                 held_weight: None,
             });
         }

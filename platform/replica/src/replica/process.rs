@@ -174,7 +174,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     fn retry(&mut self, out: &mut Out<Self>) {
         self.updates.resend_old(self.is_distrusting() || self.leadership.leader == Some(self.me));
         self.reads.resend_old();
-        self.transfers.drop_unused_state();
+        self.transfers.drop_unused_state(self.leadership.leader == Some(self.me));
         self.distrust.iter_mut().for_each(|distrust| distrust.drop_unused_states());
         self.is_retry_set = false;
         let is_lending = self.distrust.as_ref().is_some_and(|distrust| !distrust.lent.is_empty());

@@ -322,7 +322,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 _ => step.is_ignored(),
             },
             Event::Timer(Timer::Retry) => {
-                let used = offer(before).filter(|(_, is_in_use)| *is_in_use);
+                let is_awaited = before.leadership.leader == Some(before.me)
+                    && before.transfers.offered.as_ref().is_some_and(|it| it.spare_periods > 0);
+                let used = offer(before).filter(|(_, is_in_use)| *is_in_use || is_awaited);
                 offer(after) == used.map(|(slot, _)| (slot, false))
                     && (used.is_none() || step.sets(&Timer::Retry))
             }

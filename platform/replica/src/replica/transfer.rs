@@ -10,7 +10,7 @@ use model::order::Order;
 use model::{NodeId, Out};
 
 use super::Replica;
-use super::copies::IncomingState;
+use super::copies::{IncomingState, SPARE_PERIODS};
 use super::interface::{Command, Indication, Message, Record, StatePart};
 use super::mutant::ReplicaMutant;
 use super::state::State;
@@ -47,8 +47,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         };
         offered.is_in_use = true;
         offered.held_weight.get_or_insert(0);
+        let part = offered.state.part(offered.base.clone(), from);
+        offered.spare_periods = if part.next.is_some() { SPARE_PERIODS } else { 0 };
         // Harmless to forget: the state is committed.
-        out.send(to, Message::State(offered.state.part(offered.base.clone(), from)));
+        out.send(to, Message::State(part));
     }
 
     /// Saves a part of a state, and fetches the next one or continues from the complete state.

@@ -35,8 +35,13 @@ impl Machine for Sum {
     type Reply = u64;
     type Part = u64;
 
-    fn part(&self, _: &Bytes) -> (u64, Option<Bytes>) {
-        (self.0, None)
+    fn part(&self, from: &Bytes) -> (u64, Option<Bytes>) {
+        if from.is_empty() { (0, Some("last".into())) } else { (self.0, None) }
+    }
+
+    /// Returns the weight of a few commands, which a leader keeps during a transfer.
+    fn size(&self) -> u64 {
+        4 * Self::weight(&1) as u64
     }
 
     fn add_part(&mut self, part: u64) {
@@ -182,6 +187,10 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
 
     pub fn disk(&mut self, node: NodeId) -> &mut Disk<O> {
         &mut self.node(node).effects.disk
+    }
+
+    pub fn records(&self, node: NodeId) -> &Disk<O> {
+        &self.nodes[&node].effects.disk
     }
 
     pub fn node(&mut self, node: NodeId) -> &mut Node<O> {

@@ -9,6 +9,7 @@ mod moves;
 mod mutants;
 mod rollback;
 mod seats;
+mod transfers;
 mod voters;
 mod workers;
 
