@@ -14,6 +14,7 @@ use spanner::{Node, Registry, StoredNode};
 use spanner_sql::{Database, Error, Limits};
 
 use crate::access::Access;
+use crate::agreed_time::AgreedTime;
 use crate::backup::slices::{self, Buffers};
 use crate::map::Ranges;
 use crate::peer_port;
@@ -56,8 +57,9 @@ impl Front {
     pub fn new(node: Handle<StoredNode>, config: Config, limits: Limits, access: Access) -> Front {
         node.queue().leave_sampling_to_front();
         let files = UnnamedFiles::new(&config.data, node.clone());
-        let ranges =
-            Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config), files, access });
+        let time = AgreedTime::start(node.clone());
+        let asker = Asker::new(&config);
+        let ranges = Arc::new(Ranges { node, me: config.me, asker, files, access, time });
         let database = Database::new(ranges.clone(), limits);
         let holder = database.clone();
         tokio::spawn(async move { holder.hold_snapshots().await });

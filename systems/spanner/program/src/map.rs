@@ -1,6 +1,7 @@
 //! The ranges of a running node, as the map that SQL calls.
 
 use std::cell::RefCell;
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::{Moment, NodeId};
@@ -12,6 +13,7 @@ use spanner_sql::{Map, Task, TemporaryFiles};
 use truetime::MachineTime;
 
 use crate::access::Access;
+use crate::agreed_time::AgreedTime;
 use crate::machine_time::{error_bound, time_of_day};
 use crate::questions::Asker;
 use crate::scram::Verifier;
@@ -35,6 +37,7 @@ pub struct Ranges {
     pub asker: Asker,
     pub files: UnnamedFiles,
     pub access: Access,
+    pub time: Arc<AgreedTime>,
 }
 
 impl Map for Ranges {
@@ -60,7 +63,7 @@ impl Map for Ranges {
     }
 
     fn now(&self) -> Timestamp {
-        Timestamp(time_of_day())
+        Timestamp(self.time.now())
     }
 
     fn lack_of_room(&self) -> Option<String> {
