@@ -31,6 +31,8 @@ pub(crate) struct Peer {
     /// The tick of its last message, or that at which it became a peer.
     heard: Ticks,
     pub is_live: bool,
+    /// The last tick at which it counted as silent, if it had been heard before that.
+    missed: Option<Ticks>,
     /// The greatest number of a start in its beats.
     boot: u32,
     pub roster: BTreeMap<GroupId, u64>,
@@ -88,6 +90,12 @@ impl<M: Machine> Groups<M> {
     /// timeout.
     pub fn is_live(&self, member: NodeId) -> bool {
         member == self.me || self.peers.get(&member).is_some_and(|peer| peer.is_live)
+    }
+
+    /// Returns whether a peer has been silent within so many ticks, after it had been heard.
+    pub fn was_missed_within(&self, member: NodeId, ticks: Ticks) -> bool {
+        let missed = self.peers.get(&member).and_then(|peer| peer.missed);
+        missed.is_some_and(|missed| self.now - missed < ticks)
     }
 
     /// Returns for how long a peer has been silent, or `None` if it is no peer.
@@ -196,7 +204,11 @@ impl<M: Machine> Groups<M> {
         let mut has_lost_peer = false;
         for (member, peer) in &mut self.peers {
             if peer.is_live && self.now - peer.heard > self.settings.election {
-                (peer.is_live, has_lost_peer) = (false, true);
+                peer.is_live = false;
+                peer.missed = Some(self.now);
+                has_lost_peer = true;
+            } else if !peer.is_live && peer.missed.is_some() {
+                peer.missed = Some(self.now);
             }
             let roster = (peer.is_live && peer.known != self.roster).then(|| {
                 let led =

@@ -27,6 +27,9 @@ pub(super) const BEGINNING: Moment = Moment(100 * SECONDS);
 const RACING: Id = 100_000;
 const FOLLOWING: Id = 200_000;
 
+/// The same for the reads at the very timestamp of a write. A follower may still have it prepared.
+const EXACT: Id = 400_000;
+
 /// The numbers of the requests that follow an election, a split, a merge or a slow job.
 const REACTING: Range<Id> = 300_000..300_150;
 
@@ -116,7 +119,7 @@ impl Clients<Request, Response> for RunClients<'_> {
         if matches!(request.action, Action::Run(_)) {
             self.running.insert(request.id, node);
         }
-        self.add_read(request.id, RACING, now + 20 * MILLIS);
+        self.add_read(request.id, RACING, Mode::Strong, now + 20 * MILLIS);
         Some((node, request))
     }
 
@@ -134,8 +137,9 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.running.remove(&id);
                 let is_done = matches!(outcome, Outcome::Done { .. });
                 self.operator.observe(now, id, is_done);
-                if is_done {
-                    self.add_read(id, FOLLOWING, now);
+                if let Outcome::Done { at, .. } = outcome {
+                    self.add_read(id, FOLLOWING, Mode::Strong, now);
+                    self.add_read(id, EXACT, Mode::At(at), now);
                 }
             }
             InterfaceEvent::Indication(node, Response::AsksTime(asked)) => {
@@ -187,13 +191,13 @@ impl Clients<Request, Response> for RunClients<'_> {
 
 impl RunClients<'_> {
     /// Plans a read of the keys that a planned transaction writes, for one in four of them.
-    fn add_read(&mut self, write: Id, distance: Id, at: u64) {
+    fn add_read(&mut self, write: Id, distance: Id, mode: Mode, at: u64) {
         let Some(transaction) = self.history.transactions.get(&write) else { return };
         let (id, keys) = (write + distance, transaction.script.writes(write));
         let mut random = Random::child(self.seed, &format!("read {id}"));
         if write < RACING && !keys.is_empty() && random.chance(1, 4) {
             let steps = vec![Step::Get(keys.into_keys().collect())];
-            let script = Script::new(Mode::Strong, steps, Vec::new());
+            let script = Script::new(mode, steps, Vec::new());
             self.reactions.insert((at, id), (random.bits() as u16, Action::Run(script)));
         }
     }

@@ -112,7 +112,7 @@ impl History {
             let seen = seen.iter().filter(|(key, _)| *key < REGISTERS);
             let at = position as u64 + 1;
             match outcome {
-                _ if matches!(script.mode, Mode::Past(_)) => {}
+                _ if matches!(script.mode, Mode::Past(_) | Mode::At(_)) => {}
                 _ if position == *begun => {
                     let reads = seen.map(|(key, _)| MicroOp::Read(keys[usize::from(*key)]));
                     let written = script.writes(id).into_keys().filter(|key| *key < REGISTERS);

@@ -14,7 +14,7 @@ pub(super) fn check(history: &History, versions: &Versions) -> Result<(), String
         let reads = Vec::from_iter(seen.iter().filter(|read| !doubtful.contains(read)));
         let changes = reads.iter().filter_map(|(key, _)| versions.get(key));
         let transaction = &history.transactions[id];
-        let is_past = matches!(transaction.script.mode, Mode::Past(_));
+        let is_past = matches!(transaction.script.mode, Mode::Past(_) | Mode::At(_));
         let first = if is_past { 0 } else { history.acknowledged_before(transaction) };
         let mut times = changes.flat_map(|it| it.range(first..).map(|(at, _)| *at)).chain([first]);
         let fits = |time| reads.iter().all(|(key, value)| value_at(versions, *key, time) == *value);

@@ -66,6 +66,8 @@ pub enum Mode {
     Strong,
     /// It reads the state of this many milliseconds ago.
     Past(u16),
+    /// It reads the state at this time.
+    At(Timestamp),
 }
 
 /// A read of a transaction.
@@ -425,6 +427,7 @@ impl Display for Script {
             Mode::Locked(Lock::Shared) => f.write_str("shared")?,
             Mode::Locked(Lock::Exclusive) => f.write_str("exclusive")?,
             Mode::Strong => f.write_str("strong")?,
+            Mode::At(time) => write!(f, "at {}", time.0)?,
             Mode::Past(millis) => write!(f, "{millis}ms ago")?,
         }
         if self.is_patient {

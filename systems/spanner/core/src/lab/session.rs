@@ -166,6 +166,7 @@ impl Session {
                     Mode::Past(millis) => {
                         View::At(Timestamp(earliest.0.saturating_sub(u64::from(millis) * 1_000)))
                     }
+                    Mode::At(time) => View::At(time),
                     Mode::Strong => View::Strong,
                 });
                 None

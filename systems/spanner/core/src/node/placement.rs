@@ -25,6 +25,11 @@ use crate::locality::Crowding;
 use crate::message::{Advice, Status};
 use crate::names::RangeId;
 use crate::range::Range;
+use crate::settings::Ticks;
+
+/// The election timeouts for which a node that was silent gets no leadership for the balance or for
+/// its region. One that keeps pausing would otherwise stall its ranges again and again.
+const PROBATION: Ticks = 10;
 
 /// The next step of a range.
 enum Step {
@@ -161,7 +166,11 @@ impl Node {
         if let Some(candidate) = self.next_replica(voters, slack) {
             return Some(Step::Add(candidate));
         }
-        let successors = successors.filter(|node| self.fitness(*node) >= self.fitness(me));
+        let probation = PROBATION * self.local.settings.groups.election;
+        let successors = successors.filter(|node| {
+            self.fitness(*node) >= self.fitness(me)
+                && !self.groups.was_missed_within(*node, probation)
+        });
         let is_preferred = localities.is_preferred(me);
         let preferred = successors.clone().filter(|node| localities.is_preferred(*node));
         if !is_preferred && let Some(node) = preferred.min_by_key(rank) {

@@ -120,3 +120,18 @@ fn an_unfinished_call_is_continued_in_time_although_ticks_are_late() {
         assert_ne!(ticket, earlier);
     }
 }
+
+#[test]
+fn a_node_that_keeps_pausing_gets_ranges_only_once_it_is_steady() {
+    let mut cluster = spread(Settings::default());
+    for round in 0..8 {
+        cluster.isolate(&[2]);
+        cluster.run_for(3000);
+        cluster.isolate(&[]);
+        for _ in 0..15 {
+            cluster.run_for(100);
+            assert!(!leaders(&mut cluster, 0).contains(&2), "round {round}");
+        }
+    }
+    cluster.until("n2 leads again", |it| leaders(it, 0).contains(&2));
+}
