@@ -59,8 +59,11 @@
 //! | a locking read of a recent commit | one more, to the ranges read before | the same |
 //! | a read at a past time | none, or one within the region | none |
 //! | a commit in one range | one | one |
-//! | a commit in several ranges | two | two; a third releases the participants' locks |
+//! | a commit in several ranges | two | two |
 //! | a commit without writes | one, which checks the locks | none |
+//!
+//! A participant logs the outcome of a small commit with its next entry; see
+//! `leader/early_release.rs`.
 //!
 //! Idle ranges send and save nothing. While others are written, they log their safe time at most
 //! once a second. Snapshots travel in parts of 256 KiB, and share a window of 5 MiB per peer with

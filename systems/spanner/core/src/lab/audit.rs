@@ -12,6 +12,7 @@ use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Span, Timestamp};
 use super::disk::Drive;
 use super::script::{Id, encode};
 use super::session::Session;
+use crate::leader::Leader;
 use crate::message::{Answer, Attempt, Piece, RangeRequest, Reads, RequestId, Step};
 use crate::names::{CommitId, Token};
 use crate::spans::Keys;
@@ -82,10 +83,9 @@ impl Audit {
                     return Ok(());
                 };
                 let Some(group) = node.groups.get(range) else { return Ok(()) };
-                if !node.leaders.contains_key(&range) {
-                    return Ok(());
-                }
-                self.check_answer((group.machine(), drive), group.last().0, &request, answer)
+                let Some(leader) = node.leaders.get(&range) else { return Ok(()) };
+                let (range, term) = (group.machine(), group.last().0);
+                self.check_answer((leader, range, drive), term, &request, answer)
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
                 self.commits.insert(piece.owner.id, piece.commit);
@@ -114,7 +114,7 @@ impl Audit {
 
     fn check_answer(
         &mut self,
-        (range, drive): (&Range, &Drive),
+        (leader, range, drive): (&Leader, &Range, &Drive),
         term: u64,
         request: &RangeRequest,
         answer: &Answer,
@@ -127,7 +127,8 @@ impl Audit {
                 Answer::Read(pages, _, claim),
             ) => {
                 if let Some(claim) = claim {
-                    self.note_locks((range, drive), reign, claim.token, reads, pages);
+                    let state = leader.with_released(range, |_| true);
+                    self.note_locks((&state, drive), reign, claim.token, reads, pages);
                 }
                 self.note_read(range, reign, reads.at)
             }

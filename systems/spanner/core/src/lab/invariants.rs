@@ -134,7 +134,7 @@ fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-/// No two locks conflict, and every prepared write has one that only the log can end. With hashed
+/// No two locks conflict, and every prepared write has one until its outcome is known. With hashed
 /// locks, a span of a patient transaction may stand for a few of its keys, and so proves nothing.
 fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
     let has_hashes = nodes(servers).any(|node| node.local.settings.hashed_locks > 0);
@@ -174,7 +174,7 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
                 owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
                     && changes.all(|it| holds(leader, prepared.owner.id, &it.key, Lock::Exclusive))
             });
-            if !is_safe {
+            if !is_safe && !leader.released.contains_key(commit) {
                 return Err(format!("The leader of {id} does not protect the prepared {commit}."));
             }
         }
@@ -214,8 +214,9 @@ fn is_broken(read: &LockedRead, leader: &Leader, range: &Range, drive: &Drive) -
     if owner.token != read.token || !range.span().contains(&read.key) {
         return false;
     }
+    let state = leader.with_released(range, |it| it.has_key(&read.key));
     let has_changed =
-        owner.promise.is_none() && drive.written_at(range, &read.key) != read.written_at;
+        owner.promise.is_none() && drive.written_at(&state, &read.key) != read.written_at;
     // The next leader would accept the token too.
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =

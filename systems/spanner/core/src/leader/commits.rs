@@ -11,7 +11,7 @@ use crate::interface::Parent;
 use crate::message::{Answer, Piece, RangeRequest, Step};
 use crate::mutant::Mutant;
 use crate::names::{CommitId, TransactionId};
-use crate::range::{Change, Preparation, RangeCommand, Target, Writes};
+use crate::range::{Change, Preparation, Range, RangeCommand, Target};
 use crate::spans::{ITEM_BYTES, Keys, between};
 
 pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
@@ -30,7 +30,7 @@ impl Leader {
             (Some(None), None) => return Progress::Answer(Answer::Outcome(None)),
             (None, None) => {}
         }
-        if self.phase != Phase::Serving {
+        if self.phase != Phase::Serving || self.released.contains_key(&piece.commit) {
             return Progress::Wait;
         }
         if !cx.range.head.span.covers(&piece.span) {
@@ -57,7 +57,10 @@ impl Leader {
         if !targets.iter().all(|target| self.make_way(locker, target, parked, cx)) {
             return Progress::Wait;
         }
-        let refusal = match refusal(piece, parked, cx) {
+        let range = self.with_released(cx.range, |released| {
+            piece.writes.changes.iter().any(|it| it.is_insert && released.has_key(&it.key))
+        });
+        let refusal = match refusal(piece, &range, parked, cx) {
             Ok(refusal) => refusal,
             Err(fetches) => match self.await_blocks(fetches, &mut parked.needs, cx) {
                 None => return Progress::Wait,
@@ -208,6 +211,7 @@ impl Leader {
             Step::Validate => return Progress::Drop,
         };
         parked.after = self.propose(command);
+        self.locks.enter(piece.owner, probe_at).last_command = parked.after;
         Progress::Wait
     }
 }
@@ -216,18 +220,19 @@ impl Leader {
 /// It fails with the blocks that it lacks for that, and the next attempt goes on there.
 fn refusal(
     piece: &Piece,
+    range: &Range,
     parked: &mut Parked,
     cx: &Context<'_, impl Parent>,
 ) -> Result<Option<(Refusal, Timestamp)>, Vec<Fetch>> {
-    let is_touched = |span: &Span| touches(&piece.writes, span);
-    if let Some(at) = cx.range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
+    let is_touched = |span: &Span| piece.writes.touches(span);
+    if let Some(at) = range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
         return Ok(Some((Refusal::Fenced(at), at)));
     }
     let mut reader = Reader::new(cx.engine.cache(), &parked.needs.pins);
     let mut first_miss = None;
     let unchecked = piece.writes.changes.iter().enumerate().skip(parked.checked);
     for (place, insert) in unchecked.filter(|(_, change)| change.is_insert) {
-        match cx.range.written_at(&insert.key, &mut reader) {
+        match range.written_at(&insert.key, &mut reader) {
             Ok(Some(at)) if first_miss.is_none() => {
                 return Ok(Some((Refusal::Exists(insert.key.clone()), at)));
             }
@@ -246,10 +251,4 @@ fn refusal(
     }
     parked.checked = first_miss;
     Err(fetches)
-}
-
-fn touches(writes: &Writes, span: &Span) -> bool {
-    let first = writes.changes.partition_point(|change| change.key < span.start);
-    writes.changes.get(first).is_some_and(|change| span.contains(&change.key))
-        || writes.clears.iter().chain(&writes.fences).any(|own| own.overlaps(span))
 }

@@ -65,8 +65,10 @@ pub struct Owner {
     pub read_span: Option<Span>,
     pub weight: usize,
     pub has_shared: bool,
-    /// Its commit, once that is in the log or in flight. Only the log ends its locks then.
+    /// Its commit, once that is in the log or in flight. Only the outcome ends its locks then.
     pub promise: Option<Promise>,
+    /// The number of commands that the leader had proposed with its last piece.
+    pub last_command: u64,
     /// The tick at which its gateway is next asked about it.
     pub probe_at: Ticks,
     /// The tick at which its gateway was last told that it is wounded.
@@ -120,6 +122,7 @@ impl Locks {
                 weight: 0,
                 has_shared: false,
                 promise: None,
+                last_command: 0,
                 probe_at,
                 wounded_at: None,
             }

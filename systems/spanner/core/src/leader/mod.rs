@@ -5,6 +5,7 @@
 
 mod commits;
 mod demand;
+mod early_release;
 mod fetches;
 mod hashed_keys;
 mod locks;
@@ -74,6 +75,8 @@ pub struct Leader {
     victims: BTreeSet<TransactionId>,
     /// The commands that the node has not appended to the log yet.
     pub backlog: VecDeque<RangeCommand>,
+    /// Whether the node should append them. Otherwise they wait for a further command or a tick.
+    pub is_backlog_due: bool,
     /// The numbers of commands that this leader has proposed and applied.
     proposed: u64,
     applied: u64,
@@ -83,6 +86,8 @@ pub struct Leader {
     is_collecting: bool,
     /// The prepared transactions whose outcome is being applied.
     resolving: BTreeSet<CommitId>,
+    /// Those of them that have committed and have no locks any more, with their timestamps.
+    pub released: BTreeMap<CommitId, Timestamp>,
     unstaging: Unstaging,
     /// The participants that have not applied a decision, and when they are told again.
     unresolved: BTreeMap<CommitId, (Vec<Span>, Ticks)>,
@@ -181,12 +186,14 @@ impl Leader {
             is_stirred: false,
             victims: BTreeSet::new(),
             backlog: VecDeque::new(),
+            is_backlog_due: false,
             proposed: 0,
             applied: 0,
             needed_at: Timestamp(0),
             is_renewing: false,
             is_collecting: false,
             resolving: BTreeSet::new(),
+            released: BTreeMap::new(),
             unstaging: Unstaging::default(),
             unresolved: decisions
                 .map(|(commit, (_, spans))| (*commit, (spans.clone(), now)))
@@ -263,6 +270,8 @@ impl Leader {
             }
             RangeCommand::Resolve { commit, at, .. } => {
                 self.resolving.remove(commit);
+                let was_released = self.released.remove(commit).is_some();
+                assert!(!was_released || ended.is_some(), "No write is left without its lock.");
                 ended.inspect(|owner| self.locks.release(*owner));
                 if cx.range.prepared.contains_key(commit) {
                     self.propose_resolution(*commit, *at, cx);
@@ -416,9 +425,15 @@ impl Leader {
 
     /// Proposes a command, and returns the value of `applied` after it.
     fn propose(&mut self, command: RangeCommand) -> u64 {
+        self.defer(command);
+        self.is_backlog_due = true;
+        self.proposed
+    }
+
+    /// Proposes a command that may wait for the next one, or for a tick.
+    fn defer(&mut self, command: RangeCommand) {
         self.backlog.push_back(command);
         self.proposed += 1;
-        self.proposed
     }
 
     /// Lets the parked requests try again, which may wound, and drops those that nobody repeats.

@@ -15,7 +15,7 @@ use crate::interface::Parent;
 use crate::message::{Answer, Attempt, Claim, Reads};
 use crate::mutant::Mutant;
 use crate::names::TransactionId;
-use crate::range::{Budget, RangeCommand, Seen, Target};
+use crate::range::{Budget, Range, RangeCommand, Seen, Target, Writes};
 use crate::spans::{Keys, widen};
 use crate::work;
 
@@ -28,9 +28,13 @@ impl Leader {
         parked: &mut Parked,
         cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
-        if !self.has_lease(reads.at, reads.now, cx) {
+        // A deposed leader may lack a piece of a released commit that is after its lease.
+        let released = if reads.locker.is_some() { self.last_released() } else { Timestamp(0) };
+        if !self.has_lease(reads.at.max(released), reads.now, cx) {
             return Progress::Wait;
         }
+        let range =
+            self.with_released(cx.range, |it| reads.reads.iter().any(|read| uses(read, it)));
         let at = if reads.locker.is_some() { Timestamp(u64::MAX) } else { reads.at };
         // Even if a lock is lost, its keys then change only after this time.
         self.floor = self.floor.max(reads.at);
@@ -39,7 +43,7 @@ impl Leader {
         let mut budget = Budget::new(&cx.local.settings);
         for (place, read) in reads.reads.iter().enumerate() {
             let pins = &parked.needs.pins;
-            let seen = match read_first(&reads.reads[place..], at, &mut budget, pins, cx) {
+            let seen = match read_first(&range, &reads.reads[place..], at, &mut budget, pins, cx) {
                 Ok(seen) => seen,
                 Err(_) if place > 0 && pins.len() >= cx.local.settings.batches.pins => break,
                 Err(fetches) => return self.await_read(fetches, parked, cx),
@@ -106,7 +110,9 @@ impl Leader {
             None => Timestamp(0),
             // Its next read may take no lock. That must see the commits of earlier holders, which
             // release their locks before their commit wait, and need not have written these keys.
-            Some((owner, _)) if owner.id.is_patient() => head.closed.max(self.first_floor),
+            Some((owner, _)) if owner.id.is_patient() => {
+                head.closed.max(self.first_floor).max(self.last_released())
+            }
             // A key without versions may have been removed at any time up to the horizon.
             Some(_) => head.horizon,
         }
@@ -193,6 +199,7 @@ impl Leader {
 /// Runs the first of some reads. If it lacks blocks, this returns them, with those that the next
 /// single keys lack. A scan that has ended its page early lets the next blocks be fetched.
 fn read_first(
+    range: &Range,
     reads: &[Read],
     at: Timestamp,
     budget: &mut Budget,
@@ -200,7 +207,7 @@ fn read_first(
     cx: &mut Context<'_, impl Parent>,
 ) -> Result<Option<Seen>, Vec<Fetch>> {
     let mut reader = Reader::new(cx.engine.cache(), pins);
-    match cx.range.read(&reads[0], (at, cx.local.scanner), budget, &mut reader) {
+    match range.read(&reads[0], (at, cx.local.scanner), budget, &mut reader) {
         Ok(seen) => {
             let ahead = reader.into_fetches();
             work::fetch(cx.engine, ahead, None);
@@ -209,11 +216,19 @@ fn read_first(
         Err(Missing { .. }) => {
             for read in reads.iter().take(cx.local.settings.batches.misses).skip(1) {
                 if let Read::Get(key) = read {
-                    _ = cx.range.written_at(key, &mut reader);
+                    _ = range.written_at(key, &mut reader);
                 }
             }
             Err(reader.into_fetches())
         }
+    }
+}
+
+/// Returns whether a read may pass a key that some writes set or remove.
+fn uses(read: &Read, writes: &Writes) -> bool {
+    match read {
+        Read::Get(key) => writes.has_key(key),
+        Read::Scan(scan) => writes.touches(&scan.span),
     }
 }
 

@@ -86,6 +86,9 @@ impl Leader {
             }
             return Progress::Drop;
         }
+        if let Some(at) = at {
+            self.release_early(commit, at, cx);
+        }
         self.propose_resolution(commit, at, cx);
         parked.after = self.proposed;
         Progress::Wait

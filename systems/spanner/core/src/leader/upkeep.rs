@@ -97,6 +97,7 @@ impl Leader {
         cx: &mut Context<'_, impl Parent>,
     ) {
         let now = cx.local.now;
+        self.is_backlog_due = true;
         self.review_parked(cx);
         self.demand.review(cx.local.me, now, &cx.local.settings);
         match self.phase {

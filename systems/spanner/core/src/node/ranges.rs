@@ -42,12 +42,15 @@ impl Node {
         run(leader, &mut cx);
         leader.wake(&mut cx);
         // Raft takes no command during a transfer. They keep their order until it is given up.
-        while let Some(command) = leader.backlog.pop_front() {
+        while leader.is_backlog_due
+            && let Some(command) = leader.backlog.pop_front()
+        {
             if let Err(command) = self.groups.propose(id, command) {
                 leader.backlog.push_front(command);
                 break;
             }
         }
+        leader.is_backlog_due &= !leader.backlog.is_empty();
         if let Some((at, _)) = leader.next_to_unstage(self.local.now) {
             self.large_commits.waiting.insert((at, id));
         }

@@ -103,6 +103,18 @@ impl Writes {
         hull
     }
 
+    /// Returns whether they set or remove this very key.
+    pub fn has_key(&self, key: &[u8]) -> bool {
+        self.changes.binary_search_by(|change| change.key[..].cmp(key)).is_ok()
+    }
+
+    /// Returns whether they write, clear or fence a key of a span.
+    pub fn touches(&self, span: &Span) -> bool {
+        let first = self.changes.partition_point(|change| change.key < span.start);
+        self.changes.get(first).is_some_and(|change| span.contains(&change.key))
+            || self.clears.iter().chain(&self.fences).any(|own| own.overlaps(span))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty() && self.clears.is_empty() && self.fences.is_empty()
     }

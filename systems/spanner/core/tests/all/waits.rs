@@ -97,7 +97,8 @@ fn the_formats_of_release_5_wait_for_a_node_of_release_4() {
     const KNOWS_RELEASE_5: u64 = 1 << 58;
     let mut cluster = two_ranges(None);
     cluster.hold("n1>n0 Status");
-    cluster.run_for(300);
+    // A status is repeated twice a second.
+    cluster.run_for(600);
     let mut held = cluster.take_held();
     cluster.hold("n1>n0 Status");
     for (_, _, message) in &mut held {
