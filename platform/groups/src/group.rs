@@ -38,6 +38,10 @@ pub struct Group<M: Machine> {
     /// The holders after all entries.
     holders: Vec<NodeId>,
     pub(crate) is_leader: bool,
+    /// The seat of the leader of its term, if it knows that.
+    pub(crate) leader: Option<NodeId>,
+    /// The seats that get the leader's own acknowledgement of its unsaved entries.
+    pub(crate) waiting: NodeSet,
     /// Whether it leads, and has applied an entry of its term.
     pub(crate) is_serving: bool,
     pub(crate) is_dirty: bool,
@@ -130,6 +134,8 @@ impl<M: Machine> Group<M> {
             holders: origin.holders.clone(),
             origin,
             is_leader: false,
+            leader: None,
+            waiting: NodeSet::EMPTY,
             is_serving: false,
             is_dirty: false,
             announces_commit: false,

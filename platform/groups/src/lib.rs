@@ -12,6 +12,8 @@
 //!   down.
 //! - **States travel in parts,** and large messages share a window for each peer; see
 //!   `replicas/transfer.rs`.
+//! - **A follower that waits for an entry may commit it** before its leader does; see
+//!   `replicas/early_commit.rs`.
 //! - **A machine may keep its state in files;** see `replicas/storage.rs`.
 //!
 //! Members are known by their numbers, and inside Raft by their seats; see `group.rs`. The process

@@ -1,5 +1,6 @@
 //! [`Groups`], the replicas of one node. Each file below implements one part of its behaviour.
 
+mod early_commit;
 mod peers;
 mod records;
 mod stepping;

@@ -57,6 +57,9 @@ impl<M: Machine> Groups<M> {
         if has_own_seat || (is_counted && !(group.is_seated(from) && group.is_seated(self.me))) {
             return;
         }
+        if self.count_copy(from, id, &message, out) {
+            return;
+        }
         self.step(id, from, out, |raft, out| raft.message(seat(from), message, out));
         self.activate(id, ticks::QUIET_TICKS);
     }
@@ -138,6 +141,9 @@ impl<M: Machine> Groups<M> {
                 }
             }
             Effect::SendDurable(place, message) => {
+                if place == seat(self.me) {
+                    group.share_acknowledgement(id, &message, out);
+                }
                 out.send_durable(recipient(group, place), Message::Raft(id, message).into());
             }
             Effect::Save(record) => {
@@ -201,6 +207,7 @@ impl<M: Machine> Groups<M> {
             }
             Indication::Leader { leader, .. } => {
                 let leads = leader == Some(seat(self.me));
+                group.leader = leader;
                 self.roster.1 += u64::from(mem::replace(&mut group.is_leader, leads) != leads);
                 if mem::take(&mut group.is_serving) {
                     self.events.push_back(Event::Deposed(id));

@@ -62,7 +62,8 @@
 //! | a commit in several ranges | two | two |
 //! | a commit without writes | one, which checks the locks | none |
 //!
-//! A participant logs the outcome of a small commit with its next entry; see
+//! A gateway that has one of three replicas saves a round trip, because the last round of the log
+//! brings it the outcome. A participant logs the outcome of a small commit with its next entry; see
 //! `leader/early_release.rs`.
 //!
 //! Idle ranges send and save nothing. While others are written, they log their safe time at most

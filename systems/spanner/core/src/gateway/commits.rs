@@ -14,6 +14,10 @@
 //! coordinator logs an abort before it refuses a commit, because another copy of the request may
 //! still arrive. The gateway answers `Unknown` only after 15 s without any answer.
 //!
+//! A gateway that is a quorum together with the coordinator's leader finds the decision in its own
+//! replica, a round trip before the answer. So a client can know of a commit that the leader has
+//! not applied. The locks of that commit keep readers waiting until then.
+//!
 //! The lab's `TwoPhaseCommit` has the same durability rules, but is separate code. Its parties are
 //! fixed nodes that keep every decision. Spanner's are replicated key spans that move, vote with
 //! timestamps, and block only without a quorum.
@@ -148,6 +152,19 @@ impl Commit {
 }
 
 impl Gateway {
+    /// Ends the commits that this node's own replica of their coordinator has applied.
+    pub fn find_commits(&mut self, cx: &mut Context<'_, impl Parent>) {
+        let committed = |flight: &Flight| {
+            let RangeRequest::Piece(piece) = &flight.request else { return None };
+            let outcomes = &cx.groups.get(flight.range)?.machine().head.outcomes;
+            Some((flight.id, outcomes.recorded(piece.commit)??))
+        };
+        let flights = self.tasks.values().flat_map(|task| &task.requests.flights);
+        for (id, at) in Vec::from_iter(flights.filter_map(committed)) {
+            self.answer(id, Answer::Outcome(Some(at)), cx);
+        }
+    }
+
     /// Begins a commit, or continues one with a further part.
     pub(super) fn take_writes(
         &mut self,

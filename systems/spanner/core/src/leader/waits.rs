@@ -40,7 +40,7 @@ pub(super) struct Blockage {
 /// The state of a lock, for a read that must not wait.
 pub(super) enum Availability {
     Free,
-    /// Only prepared transactions have it, whose clients may know that they have committed.
+    /// Only committing transactions have it, whose clients may know that they have committed.
     Soon,
     Taken,
 }
@@ -107,7 +107,9 @@ impl Leader {
         for target in targets {
             for id in self.locks.conflicts(target, mode).filter(|it| *it != me.id) {
                 let promise = self.locks.owners[&id].promise.as_ref();
-                if !is_early || promise.is_none_or(|it| it.anchor.is_none()) {
+                // Another node may apply a commit before this one does.
+                let is_remote = id.gateway != cx.local.me;
+                if !is_early || !promise.is_some_and(|it| it.anchor.is_some() || is_remote) {
                     return Availability::Taken;
                 }
                 availability = Availability::Soon;

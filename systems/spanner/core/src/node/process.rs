@@ -116,8 +116,15 @@ impl Process for Node {
             }
             _ if !self.is_running() => {}
             Message::Ranges(message) => {
+                // A follower commits early by a message to itself.
+                let is_led = |id| self.leaders.contains_key(id);
+                let may_commit_early = from == self.local.me
+                    && matches!(&message, groups::Message::Raft(id, _) if !is_led(id));
                 self.groups.message(from, message, out);
                 self.take_events(out);
+                if may_commit_early {
+                    self.with_gateway(out, |gateway, cx| gateway.find_commits(cx));
+                }
             }
             Message::Request(range, id, request) => {
                 self.with_leader(range, out, |leader, cx| leader.request(from, id, request, cx));

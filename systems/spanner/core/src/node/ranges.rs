@@ -45,6 +45,9 @@ impl Node {
         while leader.is_backlog_due
             && let Some(command) = leader.backlog.pop_front()
         {
+            if let RangeCommand::Commit { commit, .. } = &command {
+                self.groups.commit_early_at(id, commit.gateway);
+            }
             if let Err(command) = self.groups.propose(id, command) {
                 leader.backlog.push_front(command);
                 break;

@@ -213,6 +213,10 @@ impl Cluster {
         self.nodes[&node].process().node()
     }
 
+    pub fn now(&self) -> Moment {
+        self.world.now
+    }
+
     pub fn running(&self) -> Vec<u16> {
         self.nodes.keys().copied().collect()
     }

@@ -246,6 +246,7 @@ fn a_commit_whose_answer_dies_with_the_leader_is_reported_as_committed() {
         let transaction = cluster.begin();
         cluster.get(2, exclusive(transaction), "a");
         cluster.hold("committed at");
+        cluster.hold("n0>n2 r1 AppendReply");
         let ticket = cluster.submit(2, commit(transaction, vec![put("a", "1")]));
         cluster.run_for(20);
         cluster.crash(0);

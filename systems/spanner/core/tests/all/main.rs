@@ -5,6 +5,7 @@ mod clocks;
 mod cluster;
 mod commits;
 mod drive;
+mod early_commit;
 mod early_release;
 mod feed;
 mod impairments;
