@@ -131,7 +131,7 @@ impl Tree {
         Some(keys)
     }
 
-    /// Returns the versions within an interval. It copies those in memory, and shares the files.
+    /// Returns the versions within an interval. It shares the blocks in memory, and the files.
     pub fn restricted(&self, keys: &Bounds) -> Tree {
         let sealed = self.sealed.as_ref().and_then(|sealed| {
             let own = sealed.keys.intersect(keys)?;

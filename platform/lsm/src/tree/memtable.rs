@@ -86,16 +86,10 @@ impl Memtable {
         }
     }
 
-    /// Returns a copy of the versions within an interval.
+    /// Returns the versions within an interval. It shares their blocks.
     pub(super) fn restricted(&self, keys: &Bounds) -> Memtable {
-        let mut run = RunWriter::default();
-        let mut copy = Memtable::default();
-        for entry in self.cursor(before(&keys.start)).take_while(|it| keys.ends_after(it.name)) {
-            run.push(entry.into());
-            copy.count += 1;
-        }
-        copy.entries.extend(run.finish());
-        copy
+        let entries = self.entries.between(before(&keys.start), keys.end.as_deref().map(before));
+        Memtable { count: entries.count() as u64, entries }
     }
 
     /// Divides the versions into about this many parts of whole keys. Returns the first key and the

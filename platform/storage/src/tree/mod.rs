@@ -133,6 +133,30 @@ impl<const SIZE: usize> Tree<SIZE> {
         self.len -= len;
         self.size -= size;
     }
+
+    /// Returns the entries from one position up to another. It shares all blocks but those at its
+    /// ends, and takes a step for each block, not for each entry.
+    #[must_use]
+    pub fn between(&self, start: Position<'_>, end: Option<Position<'_>>) -> Self {
+        let mut root = self.root.clone();
+        root.remove_before(start);
+        root.lower();
+        if let Some(end) = end {
+            root.remove_from(end);
+            root.lower();
+        }
+        let (mut len, mut size) = (0, 0);
+        root.visit_blocks(&mut |block| {
+            len += block.len();
+            size += block.view().part_from(0).size();
+        });
+        Tree { root, len, size }
+    }
+
+    /// Returns the number of entries.
+    pub fn count(&self) -> usize {
+        self.len
+    }
 }
 
 impl NewEntry<'_> {

@@ -269,6 +269,32 @@ impl<const SIZE: usize> Node<SIZE> {
         }
     }
 
+    /// Removes all entries from a position on.
+    pub fn remove_from(&mut self, position: Position<'_>) {
+        match self {
+            Self::Leaf(block) => {
+                let view = block.view();
+                *block = Block::build(&[view.part_before(view.count_before(position))]);
+            }
+            Self::Inner(inner) => {
+                let inner = Arc::make_mut(inner);
+                let index = inner.bounds.count_before(position);
+                inner.bounds = Bounds::build(&[inner.bounds.view().part_before(index)]);
+                inner.nodes.truncate(index + 1);
+                inner.nodes[index].remove_from(position);
+                inner.merge_around(index);
+            }
+        }
+    }
+
+    /// Calls a function with each block, in order.
+    pub fn visit_blocks(&self, visit: &mut impl FnMut(&Block)) {
+        match self {
+            Self::Leaf(block) => visit(block),
+            Self::Inner(inner) => inner.nodes.iter().for_each(|node| node.visit_blocks(visit)),
+        }
+    }
+
     /// Removes levels that have only one node. Call it on the root after a removal.
     pub fn lower(&mut self) {
         while let Self::Inner(inner) = self {

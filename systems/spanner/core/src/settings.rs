@@ -204,7 +204,7 @@ impl Default for Settings {
             long_poll: 60,
             wound_delay: 2,
             repair_delay: 1200,
-            // A split copies the range in one step, which must not cause an election.
+            // A transfer or a merge of all files takes a fraction of a second.
             split_bytes: 16 << 20,
             split_load: 50_000,
             load_window: 100,

@@ -112,6 +112,12 @@ fn equals_an_ordered_map_and_clones_stay_unchanged() {
                     tree.remove_before(Position { name, revision });
                     expected = expected.split_off(&(name.to_vec(), !revision));
                 }
+                2 if random(&mut seed, 10) == 0 => {
+                    let end = Position { name: b"c", revision };
+                    tree = tree.between(Position { name, revision }, Some(end));
+                    let keys = (name.to_vec(), !revision)..(b"c".to_vec(), !revision);
+                    expected.retain(|key, _| keys.contains(key));
+                }
                 number if number < keeps => {
                     insert(&mut tree, &mut expected, name, revision, &value)
                 }
