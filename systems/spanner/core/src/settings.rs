@@ -148,6 +148,9 @@ pub struct Settings {
     pub repair_delay: Ticks,
     /// The size in bytes above which a range splits.
     pub split_bytes: u64,
+    /// The size in bytes below which the only range does not split for its size, nor for a load
+    /// that comes from its leader's own node. Every commit then has one phase.
+    pub first_split_bytes: u64,
     /// The number of requests in `load_window` above which a range splits.
     pub split_load: u64,
     /// The time over which the load of a range is measured.
@@ -204,8 +207,9 @@ impl Default for Settings {
             long_poll: 60,
             wound_delay: 2,
             repair_delay: 1200,
-            // A transfer or a merge of all files takes a fraction of a second.
+            // Small ranges are quick to move, and a scan reads several at a time.
             split_bytes: 16 << 20,
+            first_split_bytes: 0,
             split_load: 50_000,
             load_window: 100,
             merge_bytes: 512 << 10,

@@ -17,6 +17,10 @@ const MIN_MEMORY_BYTES: u64 = 4 << 20;
 /// The share of that memory which the log of one idle range may keep.
 const KEPT_LOG_DIVISOR: u64 = 1 << 14;
 
+/// The share of that memory up to which a database has one range with `--postgres`. The memtables
+/// have as much at most, so a merge of that range's files takes about as long as their flush.
+const FIRST_SPLIT_DIVISOR: u64 = 4;
+
 /// The greatest limit of a transaction. Its commit names some 16,000 ranges in one entry of a log.
 const MAX_TRANSACTION_BYTES: u64 = 128 << 30;
 
@@ -48,6 +52,11 @@ pub struct Spanner {
     #[arg(long, value_name = "BYTES", default_value_t = usual().split_bytes,
         value_parser = value_parser!(u64).range(4096..))]
     range_bytes: u64,
+    /// The size below which a database stays in one range, where commits are cheapest. Only a load
+    /// from several nodes splits it earlier [default: 0; with --postgres, a quarter of
+    /// --data-memory-bytes]
+    #[arg(long, value_name = "BYTES")]
+    first_split_bytes: Option<u64>,
     /// The requests in a second above which a range splits
     #[arg(long, value_name = "COUNT", default_value_t = (usual().split_load / window()) as u32,
         value_parser = value_parser!(u32).range(1..))]
@@ -132,6 +141,7 @@ impl Spanner {
             retention: Duration::from_secs(self.version_retention.into()),
             repair_delay: ticks(Duration::from_secs(self.repair_delay.into())),
             split_bytes: self.range_bytes,
+            first_split_bytes: self.first_split_bytes(),
             split_load: u64::from(self.range_load) * window(),
             // Otherwise the halves of a range could merge again.
             merge_bytes: usual.merge_bytes.min(self.range_bytes / 8),
@@ -173,6 +183,11 @@ impl Spanner {
     pub fn default_transaction_isolation(&self) -> &str {
         let default = if self.postgres { "read committed" } else { "serializable" };
         self.default_transaction_isolation.as_deref().unwrap_or(default)
+    }
+
+    fn first_split_bytes(&self) -> u64 {
+        let default = if self.postgres { self.data_memory_bytes / FIRST_SPLIT_DIVISOR } else { 0 };
+        self.first_split_bytes.unwrap_or(default)
     }
 
     fn max_data_bytes(&self) -> u64 {

@@ -3,7 +3,8 @@
 //!
 //! A range splits above 16 MiB, at the middle of its bytes, or at a hot spot of 10,000 requests a
 //! second for 5 s, at the middle of sampled keys. A split is a log entry, and both halves share the
-//! files.
+//! files. A small database may keep its one range for longer, because its commits then have one
+//! phase. A larger one gains little from large ranges, which are slow to move and to scan.
 //!
 //! A range merges if it is below 512 KiB, has been quiet for a minute, and was not split by a
 //! client. It freezes, and its state becomes one entry of the range before it, so the two need not
@@ -112,15 +113,7 @@ impl Leader {
         self.probe_owners(cx);
         self.review_decisions(cx);
         self.collect(horizon, limit, cx);
-        let is_large = cx.range.bytes() > cx.local.settings.split_bytes && now >= self.pause_until;
-        let key = self.load.review(now, &cx.local.settings).or_else(|| {
-            // Finding the middle passes half of the range, and may fail again.
-            self.pause_until =
-                if is_large { now + cx.local.settings.retry } else { self.pause_until };
-            is_large.then(|| cx.range.middle())?
-        });
-        match key.filter(|key| *key > cx.range.head.span.start && cx.range.head.span.contains(key))
-        {
+        match self.find_split_key(cx) {
             Some(key) => self.split(key, false, cx),
             None if self.should_merge(cx) => {
                 self.phase = Phase::Resizing;
@@ -177,6 +170,25 @@ impl Leader {
         (self.phase, self.load) = (Phase::Serving, Load::new(cx.local.now));
         self.pause_until = cx.local.now;
         cx.counts.splits += 1;
+    }
+
+    /// Returns the key at which the range should split for its load or its size.
+    fn find_split_key(&mut self, cx: &Context<'_, impl Parent>) -> Option<Bytes> {
+        let (now, settings, span) = (cx.local.now, &cx.local.settings, cx.range.span());
+        let is_small_database =
+            *span == Span::default() && cx.range.bytes() < settings.first_split_bytes;
+        let mut key = self.load.review(now, settings);
+        if is_small_database && self.demand.keeps_leader(now) {
+            // This node would lead both halves.
+            key = None;
+        }
+        let is_large = !is_small_database && cx.range.bytes() > settings.split_bytes;
+        if key.is_none() && is_large && now >= self.pause_until {
+            // Finding the middle passes half of the range, and may fail again.
+            self.pause_until = now + settings.retry;
+            key = cx.range.middle();
+        }
+        key.filter(|key| *key > span.start && span.contains(key))
     }
 
     fn split(&mut self, key: Bytes, is_pinned: bool, cx: &mut Context<'_, impl Parent>) {

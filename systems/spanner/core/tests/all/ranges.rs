@@ -402,3 +402,34 @@ fn balances_add_up_under_lost_packets_crashes_splits_merges_and_moves() {
         assert!(sum == 3000 && commits > 30, "seed {seed}: sum {sum} after {commits} commits");
     }
 }
+
+#[test]
+fn a_small_database_keeps_one_range_and_a_larger_one_gets_the_usual_ranges() {
+    let settings = Settings { first_split_bytes: 5_000, ..Settings::tiny() };
+    let mut cluster = Cluster::with(3, settings.clone(), None, 1);
+    cluster.write(0, rows(50));
+    cluster.run_for(2000);
+    let routes = cluster.routes(0);
+    assert!(routes.len() == 1 && routes[0].bytes > 2 * settings.split_bytes, "{routes:?}");
+    cluster.write(0, rows(300));
+    cluster.until("all ranges are small", |it| {
+        it.routes(0).iter().all(|route| route.bytes <= settings.split_bytes)
+    });
+    assert_eq!(count(&mut cluster, 1), 300);
+}
+
+#[test]
+fn only_a_load_from_several_nodes_splits_a_small_database() {
+    for (first_split_bytes, gateways, splits) in [(0, 1, true), (5000, 1, false), (5000, 3, true)] {
+        let settings = Settings { first_split_bytes, ..Settings::tiny() };
+        let mut cluster = Cluster::with(3, settings, None, 1);
+        cluster.lead("", 0);
+        for _ in 0..200 {
+            for key in 0..10 {
+                cluster.get(key % gateways, View::Strong, &format!("k{key}"));
+            }
+            cluster.run_for(10);
+        }
+        assert_eq!(cluster.routes(0).len() > 1, splits, "{first_split_bytes}, {gateways}");
+    }
+}

@@ -39,6 +39,19 @@ fn the_defaults_stay_with_the_data_and_pass_to_a_new_member() {
 }
 
 #[test]
+fn a_small_database_has_one_range_until_it_reaches_its_share_of_the_memory() {
+    let flags = ["--postgres", "--range-bytes=100000", "--data-memory-bytes=4194304"];
+    let founder = cluster(1, &flags);
+    let (mut client, port) = (Client::new(&founder.endpoint(0)), founder.base_port());
+    client.rows("CREATE TABLE t (v text)");
+    while gauge(port, "ranges") == 1 {
+        assert!(gauge(port, "range_bytes") < 64 << 20, "The range does not split.");
+        client.rows("INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 5)");
+    }
+    assert!(gauge(port, "range_bytes") >= 1 << 20);
+}
+
+#[test]
 fn a_serializable_cluster_refuses_the_switch() {
     const REFUSAL: &str = "was founded without --postgres";
     let mut founder = cluster(1, &[]);
