@@ -76,11 +76,15 @@ pub struct Waiter {
     pub is_commit: bool,
 }
 
-/// What a read that must not wait does with a lock that is free.
+/// The locks that a read takes, if those are not all.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Attempt {
+    /// Those that are free. It skips the other reads.
     Take,
+    /// None. It skips the same reads.
     Peek,
+    /// Those of the reads that find a row. It waits for them. Release 4 does not know it.
+    Present,
 }
 
 /// What other nodes need to place replicas and to collect versions.
@@ -187,7 +191,7 @@ pub enum RangeRequest {
     Advise(Advice),
     /// Offers the state of a frozen range to the range before it.
     Absorb(RangeId, Arc<Vec<RangePart>>),
-    /// Reads, and skips the reads that would wait for a lock.
+    /// Reads, and takes only some locks.
     Try(Arc<Reads>, Attempt),
     /// Interrupts a request of the sender if it waits for a lock.
     Withdraw(RequestId),

@@ -93,6 +93,9 @@ pub enum View {
     /// Like `Unlocked` without a time, but it fails with [`Refusal::Changed`] if a commit after
     /// this time has written one of its keys.
     Unchanged(SessionNumber, Timestamp),
+    /// Like `Locked`, but a read that finds nothing takes no lock, and waits only as `Strong` does.
+    /// While a node runs release 4, it is `Locked`.
+    Present(Transaction, Lock),
 }
 
 impl View {
@@ -100,6 +103,7 @@ impl View {
     pub fn locker(self) -> Option<(Transaction, Lock)> {
         match self {
             View::Locked(transaction, lock)
+            | View::Present(transaction, lock)
             | View::Tried(transaction, lock)
             | View::Peeked(transaction, lock) => Some((transaction, lock)),
             View::Strong | View::At(_) | View::Unlocked(..) | View::Unchanged(..) => None,

@@ -211,15 +211,19 @@ impl ModelMap {
     ) -> Result<Response, Stop> {
         let at = view.time().unwrap_or(self.floor);
         self.floor = self.floor.max(at);
-        let (pages, spans): (_, Vec<Span>) =
+        let (pages, mut spans): (Vec<Page>, Vec<Span>) =
             reads.iter().map(|read| self.versions.read(read, at, self.page_keys)).unzip();
         spans.iter().try_for_each(|span| self.versions.check_fences(span, known, at))?;
         let Some((transaction, lock)) = view.locker() else {
             return Ok(Response::Read { at: Some(at), pages });
         };
+        if matches!(view, View::Present(..)) {
+            let mut pages = pages.iter();
+            spans.retain(|_| pages.next().is_some_and(|page| !page.rows.is_empty()));
+        }
         match self.lock(now, call, transaction, &spans, lock) {
             // The older transaction may wait for the session that has made this call.
-            Err(Stop::Blocked(None)) if !matches!(view, View::Locked(..)) => {
+            Err(Stop::Blocked(None)) if matches!(view, View::Tried(..) | View::Peeked(..)) => {
                 Ok(Response::Read { at: None, pages: reads.iter().map(Page::skipped).collect() })
             }
             result => result.map(|()| Response::Read { at: None, pages }),

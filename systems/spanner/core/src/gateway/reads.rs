@@ -12,7 +12,7 @@ use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, 
 
 use super::{Context, Ending, Flight, Gateway, Requests};
 use crate::interface::Parent;
-use crate::message::{Answer, Attempt, Message, RangeRequest, Reads};
+use crate::message::{Answer, Attempt, Message, RangeRequest, Reads, Status};
 use crate::mutant::Mutant;
 use crate::names::Contender;
 use crate::range::Budget;
@@ -66,6 +66,9 @@ impl Reading {
             attempt: match view {
                 View::Tried(..) => Some(Attempt::Take),
                 View::Peeked(..) => Some(Attempt::Peek),
+                View::Present(..) if cx.all_know(Status::KNOWS_RELEASE_5) == Some(true) => {
+                    Some(Attempt::Present)
+                }
                 _ => None,
             },
             unchanged_since: if let View::Unchanged(_, time) = view { Some(time) } else { None },

@@ -28,9 +28,7 @@ impl Leader {
         parked: &mut Parked,
         cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
-        // A deposed leader may lack a piece of a released commit that is after its lease.
-        let released = if reads.locker.is_some() { self.last_released() } else { Timestamp(0) };
-        if !self.has_lease(reads.at.max(released), reads.now, cx) {
+        if !self.may_serve(reads, cx) {
             return Progress::Wait;
         }
         let range =
@@ -50,19 +48,15 @@ impl Leader {
             };
             let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
             let mut lock = None;
-            if let Some(locker @ (owner, mode)) = reads.locker {
+            let is_absent = attempt == Some(Attempt::Present) && page.rows.is_empty();
+            if let Some(locker @ (owner, mode)) = reads.locker
+                && !is_absent
+            {
                 let is_gentle = owner.id.is_patient() || attempt.is_some();
                 let target = self.lock_target(owner.id, &passed, mode, is_gentle, cx);
                 let twin = if is_gentle { twin_of(&reads.reads, place) } else { None };
-                let mut wanted = core::iter::once(&target).chain(&twin);
-                let availability = match attempt {
-                    Some(_) => self.test_locks(locker, wanted, parked, cx),
-                    None if wanted.all(|it| self.make_way(locker, it, parked, cx)) => {
-                        Availability::Free
-                    }
-                    None => Availability::Soon,
-                };
-                match availability {
+                let wanted = core::iter::once(&target).chain(&twin);
+                match self.await_locks(locker, wanted, attempt, parked, cx) {
                     Availability::Free => {}
                     Availability::Soon => return Progress::Wait,
                     Availability::Taken => {
@@ -73,7 +67,7 @@ impl Leader {
                 if attempt != Some(Attempt::Peek) {
                     lock = Some((owner, mode, target));
                 }
-            } else if !self.is_final(&passed, at, parked, cx) {
+            } else if !self.is_final(&passed, reads.at, parked, cx) {
                 return Progress::Wait;
             }
             let refusal = cx.range.refusal(&passed, reads.known, at);
@@ -92,6 +86,13 @@ impl Leader {
             }
         }
         Progress::Answer(Answer::Read(pages, latest, self.claim(reads, &cx.range.head.span)))
+    }
+
+    /// Returns whether the lease covers some reads, and otherwise asks for one.
+    fn may_serve(&mut self, reads: &Reads, cx: &Context<'_, impl Parent>) -> bool {
+        // A deposed leader may lack a piece of a released commit that is after its lease.
+        let released = if reads.locker.is_some() { self.last_released() } else { Timestamp(0) };
+        self.has_lease(reads.at.max(released), reads.now, cx)
     }
 
     fn await_read(

@@ -20,7 +20,7 @@ use spanner_keys::{Lock, Refusal};
 
 use super::{Context, Leader, Parked, Progress};
 use crate::interface::Parent;
-use crate::message::{Message, RangeRequest, RequestId, Waiter};
+use crate::message::{Attempt, Message, RangeRequest, RequestId, Waiter};
 use crate::mutant::Mutant;
 use crate::names::{Contender, TransactionId};
 use crate::range::Target;
@@ -94,8 +94,26 @@ impl Leader {
         parked.blockage.is_none() && !self.gives_way((me, mode), target, parked, cx)
     }
 
+    /// Returns whether a read may take some locks, or must wait or skip them.
+    pub(super) fn await_locks<'a>(
+        &mut self,
+        locker: (Contender, Lock),
+        mut targets: impl Iterator<Item = &'a Target>,
+        attempt: Option<Attempt>,
+        parked: &mut Parked,
+        cx: &mut Context<'_, impl Parent>,
+    ) -> Availability {
+        if matches!(attempt, Some(Attempt::Take | Attempt::Peek)) {
+            self.test_locks(locker, targets, parked, cx)
+        } else if targets.all(|it| self.make_way(locker, it, parked, cx)) {
+            Availability::Free
+        } else {
+            Availability::Soon
+        }
+    }
+
     /// Returns whether some locks can be taken without a wait.
-    pub(super) fn test_locks<'a>(
+    fn test_locks<'a>(
         &self,
         (me, mode): (Contender, Lock),
         targets: impl Iterator<Item = &'a Target>,

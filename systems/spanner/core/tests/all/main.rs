@@ -13,6 +13,7 @@ mod imports;
 mod map;
 mod members;
 mod parts;
+mod present;
 mod ranges;
 mod reads;
 mod regions;

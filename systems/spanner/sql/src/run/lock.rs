@@ -2,7 +2,8 @@
 //!
 //! A row may have changed by the time that it is locked. Its latest version then replaces it, and
 //! must pass the statement's conditions again. A serializable scan locks as it reads instead,
-//! unless it skips locked rows: see `store/skipping.rs`.
+//! unless it skips locked rows: see `store/skipping.rs`. So does a plain update of one row at READ
+//! COMMITTED, which saves a round trip.
 
 use bytes::Bytes;
 use spanner_keys::Lock;
@@ -14,7 +15,7 @@ use super::{Context, Operator};
 use crate::Task;
 use crate::catalog::Relation;
 use crate::logical::{Conditions, LockedTable, Locking, RowLock};
-use crate::plan::Plan;
+use crate::plan::{KeyValue, Plan};
 use crate::store::{
     Access, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
 };
@@ -30,6 +31,14 @@ impl Operator {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
+        if context.needs_no_snapshot(locking, &self.inputs[0].plan) {
+            self.inputs[0].keeps_all = true;
+            context.frame.locks_found_row = true;
+            let rows = self.pull(context, want).await;
+            context.frame.locks_found_row = false;
+            self.output.extend(rows?);
+            return Ok(());
+        }
         // A rollback may have released what the scans of a cursor have locked ahead.
         let is_stale = context.frame.suspension.is_some() && context.transaction.releases > 0;
         let is_due =
@@ -103,6 +112,31 @@ impl Context {
     /// Returns whether a scan takes this lock itself, on all that it reads.
     pub(super) fn locks_in_scan(&self, lock: RowLock) -> bool {
         self.transaction.mode == Mode::Locking && lock.wait != LockWait::SkipLocked
+    }
+
+    /// Returns whether a statement reads only the row with some primary key, and updates any
+    /// version of it. It would wait for that row's lock, and then drop what its snapshot has shown.
+    fn needs_no_snapshot(&self, locking: &Locking, input: &Plan) -> bool {
+        let ([table], Plan::Scan(scan)) = (&locking.tables[..], input) else { return false };
+        let (path, frame) = (&scan.path, &self.frame);
+        let tests_only_key = path.is_point()
+            && !path.is_secondary()
+            && path.equal.iter().all(|it| matches!(it, KeyValue::One(_)))
+            && scan.predicates.len() == path.equal.len()
+            && scan.partitions.is_none();
+        let is_plain_update = !locking.is_of_select
+            && !table.may_move
+            && !table.lock.is_current
+            && table.lock.strength == LockStrength::NoKeyUpdate
+            && table.lock.wait == LockWait::Wait;
+        // Routines have a view, and queries of WITH have slots.
+        let reads_nothing_else =
+            frame.view.is_none() && frame.subqueries.is_empty() && frame.slots.is_empty();
+        self.transaction.mode == Mode::Committed
+            && tests_only_key
+            && is_plain_update
+            && reads_nothing_else
+            && frame.suspension.is_none()
     }
 
     /// Runs LOCK TABLE.

@@ -159,6 +159,8 @@ pub struct Frame {
     pub session: SessionRows,
     /// Whether a row that refers to another was gone when it was to be locked.
     has_missed_row: bool,
+    /// Whether the running scan locks the one row that it may find.
+    locks_found_row: bool,
     subqueries: Arc<[Subquery]>,
     slots: Vec<Value>,
     /// How often each slot has been set. That of a query of WITH has the sum over its inputs.
@@ -195,6 +197,7 @@ impl Frame {
             listed: None,
             session: SessionRows::default(),
             has_missed_row: false,
+            locks_found_row: false,
             slots: vec![Value::Null; slots],
             versions: vec![0; slots],
             known: vec![None; subqueries.len()],

@@ -462,6 +462,7 @@ impl Context {
         match self.locks_in_scan(lock) {
             true if lock.wait == LockWait::NoWait => Access::Tried(lock.mode()),
             true => Access::Locked(lock.mode()),
+            false if self.frame.locks_found_row => Access::Present(lock.mode()),
             false if lock.is_current || self.transaction.mode == Mode::Locking => Access::Statement,
             false => Access::Query,
         }

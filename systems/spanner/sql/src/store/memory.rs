@@ -172,6 +172,12 @@ impl State {
             }
         }
         page.rows.extend(reducer.and_then(|mut it| it.finish()).map(|it| (Bytes::new(), it)));
+        drop(keys);
+        if let View::Present(transaction, _) = view
+            && !page.rows.is_empty()
+        {
+            self.reads.entry(transaction.number).or_default().push((span, at));
+        }
         Ok(page)
     }
 

@@ -31,6 +31,8 @@ pub enum Access {
     Unchanged(Timestamp),
     /// The latest state, which then stays locked.
     Locked(Lock),
+    /// Like `Locked`, but a missing row is not locked.
+    Present(Lock),
     /// Like `Locked`, but a read that would wait is skipped.
     Tried(Lock),
     /// Like `Tried`, but it takes no lock.
@@ -46,7 +48,7 @@ impl From<Lock> for Access {
 impl Transaction {
     /// Reads in one call, and keeps the result in one state with all that the transaction has seen.
     pub(super) async fn read(&mut self, reads: Vec<Read>, access: Access) -> Result<Vec<Page>> {
-        if matches!(access, Access::Locked(_) | Access::Tried(_)) {
+        if matches!(access, Access::Locked(_) | Access::Present(_) | Access::Tried(_)) {
             self.mark_before_explicit_lock().await?;
         }
         let access = match (access, self.mode) {
@@ -107,7 +109,7 @@ impl Transaction {
                     if let Some(time) = at {
                         self.keep_time(access, time);
                     }
-                    if matches!(access, Access::Locked(_) | Access::Tried(_)) {
+                    if matches!(access, Access::Locked(_) | Access::Present(_) | Access::Tried(_)) {
                         self.log_marked_reads(reads, &pages);
                     }
                     return Ok(pages);
@@ -181,6 +183,7 @@ impl Transaction {
             (Access::Query | Access::Latest, _) => View::Strong,
             (Access::Unchanged(time), _) => View::Unchanged(self.id.session, time),
             (Access::Locked(lock), _) => View::Locked(self.id, lock),
+            (Access::Present(lock), _) => View::Present(self.id, lock),
             (Access::Tried(lock), _) => View::Tried(self.id, lock),
             (Access::Peeked(lock), _) => View::Peeked(self.id, lock),
         }

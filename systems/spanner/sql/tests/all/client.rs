@@ -76,7 +76,9 @@ impl Map for TestMap {
                 None => {}
             }
         }
-        if let Request::Read { view: spanner_keys::View::Locked(..), .. } = &request {
+        if let Request::Read { view, .. } = &request
+            && matches!(view, spanner_keys::View::Locked(..) | spanner_keys::View::Present(..))
+        {
             let action = self.during_wait.lock().unwrap().take();
             action.into_iter().for_each(|action| action());
             if let Some(refusal) = self.read_refusal.lock().unwrap().take() {

@@ -386,9 +386,9 @@ impl Map for RowLocks {
         let mut skipped = Vec::new();
         match &request {
             Request::Withdraw(_) => self.is_withdrawn.store(true, SeqCst),
-            Request::Read { view: View::Locked(_, Lock::Exclusive), .. }
-                if self.is_contended.load(SeqCst) =>
-            {
+            Request::Read {
+                view: View::Locked(_, Lock::Exclusive) | View::Present(..), ..
+            } if self.is_contended.load(SeqCst) => {
                 return Box::pin(async move {
                     yield_once().await;
                     if self.is_withdrawn.swap(false, SeqCst) {
@@ -407,9 +407,12 @@ impl Map for RowLocks {
                 return Box::pin(ready(Err(Refusal::Aborted("its leader is gone".into()))));
             }
             // The keys of advisory locks follow the catalog, before those of all tables.
-            Request::Read { view: View::Locked(locker, _), reads, .. }
-                if locker.is_patient()
-                    && reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) =>
+            Request::Read {
+                view: View::Locked(locker, _) | View::Present(locker, _),
+                reads,
+                ..
+            } if locker.is_patient()
+                && reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) =>
             {
                 let action = self.before_row_lock.lock().unwrap().take();
                 action.into_iter().for_each(|action| action());

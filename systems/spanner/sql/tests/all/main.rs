@@ -21,3 +21,4 @@ mod sequences;
 mod spilling;
 mod tables;
 mod transactions;
+mod updates_by_key;

@@ -1,0 +1,68 @@
+//! Stories of a read that locks only a row that it finds.
+
+use spanner::Message;
+use spanner_keys::{Lock, PATIENT, Request, Transaction, View, Write};
+
+use crate::cluster::{Cluster, bytes, commit, exclusive, get, put, value};
+use crate::commits::two_ranges;
+
+fn patient(cluster: &mut Cluster) -> Transaction {
+    let transaction = cluster.begin();
+    Transaction { number: transaction.number | PATIENT, ..transaction }
+}
+
+fn present(transaction: Transaction) -> View {
+    View::Present(transaction, Lock::Exclusive)
+}
+
+#[test]
+fn it_waits_for_the_holder_of_a_row_and_locks_what_that_leaves() {
+    for (write, left) in [(put("a", "1"), Some("1")), (Write::Delete(bytes("a")), None)] {
+        let mut cluster = two_ranges(None);
+        let [first, second, third] = [(); 3].map(|()| patient(&mut cluster));
+        assert_eq!(cluster.get(1, present(first), "a").as_deref(), Some("0"));
+        let mut ticket = cluster.submit(2, get(present(second), "a"));
+        cluster.run_for(1000);
+        assert_eq!(cluster.poll(&mut ticket), None);
+        cluster.call(1, commit(first, vec![write])).unwrap();
+        assert_eq!(value(cluster.finish(ticket)).as_deref(), left);
+        let mut ticket = cluster.submit(1, get(exclusive(third), "a"));
+        cluster.run_for(100);
+        assert_eq!(cluster.poll(&mut ticket).is_none(), left.is_some());
+    }
+}
+
+#[test]
+fn it_ignores_an_open_insert_and_waits_for_an_acknowledged_one() {
+    let mut cluster = two_ranges(None);
+    let [inserter, updater] = [(); 2].map(|()| patient(&mut cluster));
+    cluster.get(2, exclusive(inserter), "y");
+    assert_eq!(cluster.get(0, present(updater), "y"), None);
+    cluster.get(2, exclusive(inserter), "a");
+    cluster.hold("Resolve");
+    cluster.call(2, commit(inserter, vec![put("a", "1"), put("y", "1")])).unwrap();
+    let ticket = cluster.submit(0, get(present(updater), "y"));
+    cluster.run_for(100);
+    cluster.take_held();
+    assert_eq!(value(cluster.finish(ticket)).as_deref(), Some("1"));
+}
+
+#[test]
+fn a_node_of_release_4_gets_an_ordinary_locking_read() {
+    const KNOWS_RELEASE_5: u64 = 1 << 58;
+    let mut cluster = two_ranges(None);
+    cluster.hold("n1>n0 Status");
+    cluster.run_for(600);
+    let mut held = cluster.take_held();
+    cluster.hold("n1>n0 Status");
+    for (_, _, message) in &mut held {
+        let Message::Status(status) = message else { unreachable!() };
+        status.mebibytes &= !KNOWS_RELEASE_5;
+    }
+    cluster.deliver(&held);
+    cluster.run_for(10);
+    cluster.hold("Present");
+    let transaction = patient(&mut cluster);
+    assert_eq!(cluster.get(0, present(transaction), "z").as_deref(), Some("0"));
+    cluster.call(0, Request::Abort(transaction.number)).unwrap();
+}
