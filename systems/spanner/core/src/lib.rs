@@ -59,8 +59,12 @@
 //! | a locking read of a recent commit | one more, to the ranges read before | the same |
 //! | a read at a past time | none, or one within the region | none |
 //! | a commit in one range | one | one |
-//! | a commit in several ranges | two | two; a third releases the participants' locks |
+//! | a commit in several ranges | two | two |
 //! | a commit without writes | one, which checks the locks | none |
+//!
+//! A gateway that has one of three replicas saves a round trip, because the last round of the log
+//! brings it the outcome. A participant logs the outcome of a small commit with its next entry; see
+//! `leader/early_release.rs`.
 //!
 //! Idle ranges send and save nothing. While others are written, they log their safe time at most
 //! once a second. Snapshots travel in parts of 256 KiB, and share a window of 5 MiB per peer with

@@ -105,12 +105,11 @@ impl Audit {
                     return Ok(());
                 };
                 let Some(group) = node.groups.get(range) else { return Ok(()) };
-                if !node.leaders.contains_key(&range) {
-                    return Ok(());
-                }
+                let Some(leader) = node.leaders.get(&range) else { return Ok(()) };
                 let range = group.machine();
                 let reign = (range.head.generation, group.last().0);
-                self.note_locks((range, drive), reign, id.1, &request, answer);
+                let state = leader.with_released(range, |_| true);
+                self.note_locks((&state, drive), reign, id.1, &request, answer);
                 self.check_answer(range, reign, &request, answer)
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
