@@ -155,7 +155,8 @@ impl Audit {
         let outcomes = &range.head.outcomes;
         match (request, answer) {
             (
-                RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take),
+                RangeRequest::Read(reads)
+                | RangeRequest::Try(reads, Attempt::Take | Attempt::Present),
                 Answer::Read(..),
             ) => self.note_read(range, reign, reads.at),
             (RangeRequest::Piece(piece), Answer::Prepared(at)) if piece.step == Step::Validate => {
@@ -201,14 +202,17 @@ impl Audit {
         request: &RangeRequest,
         answer: &Answer,
     ) {
-        let (RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take)) = request else {
-            return;
+        let (reads, locks_absence) = match request {
+            RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take) => (reads, true),
+            RangeRequest::Try(reads, Attempt::Present) => (reads, false),
+            _ => return,
         };
         let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return };
         let Some((owner, mode)) = reads.locker else { return };
         for (read, page) in reads.reads.iter().zip(pages) {
             let key = match (read, page.rows.last()) {
                 _ if page.is_skipped(read) => continue,
+                (_, None) if !locks_absence => continue,
                 (Read::Get(key), _) | (_, Some((key, _))) => key.clone(),
                 _ => continue,
             };

@@ -163,6 +163,8 @@ parameters! {
         skew: Duration = Duration::from_millis(20),
         /// The size above which a range splits, in bytes.
         split_bytes: u64 = 600 => [100_000],
+        /// The size below which the only range does not split by itself, in bytes.
+        first_split_bytes: u64 = 0 => [1_500],
         /// The size of a page, of a piece of a commit, and of a part of a snapshot, in bytes.
         part_bytes: usize = 128 => [24, 100_000],
         /// The size up to which a range may merge, in bytes.
@@ -398,6 +400,7 @@ fn settings(tuning: &Tuning) -> Settings {
         groups,
         group_limits,
         split_bytes,
+        first_split_bytes: tuning.first_split_bytes,
         lease,
         retention: if tuning.removals { SHORTEST } else { retention },
         merge_bytes,

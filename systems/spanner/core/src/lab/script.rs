@@ -92,6 +92,8 @@ pub enum Step {
     Undo(Vec<Key>),
     /// Reads these keys under exclusive locks, and then makes its locks shared.
     Downgrade(Vec<Key>),
+    /// Reads a key, and locks it only if it has a value.
+    GetPresent(Key),
     /// Reads all values that some keys have got recently, as a listener does.
     Feed {
         /// The span.
@@ -388,6 +390,7 @@ fn draw_step(mode: Mode, random: &mut Random) -> Step {
             let step = if random.chance(2, 3) { Step::Undo } else { Step::Downgrade };
             return step((0..=random.below(3)).map(|_| draw_key(random)).collect());
         }
+        Mode::Locked(_) if random.chance(1, 8) => return Step::GetPresent(draw_key(random)),
         Mode::Past(_) if random.chance(1, 2) => {
             let millis = 100 << random.below(5);
             if random.chance(1, 3) {
@@ -442,6 +445,7 @@ impl Display for Script {
             match step {
                 Step::RollBack => f.write_str(" roll back")?,
                 Step::Get(keys) => write!(f, " get {keys:?}")?,
+                Step::GetPresent(key) => write!(f, " get {key} if present")?,
                 Step::Undo(keys) => write!(f, " lock and unlock {keys:?}")?,
                 Step::Downgrade(keys) => write!(f, " get and downgrade {keys:?}")?,
                 Step::Unchanged { key, millis } => write!(f, " get {key} if {millis}ms old")?,

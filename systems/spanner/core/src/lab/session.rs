@@ -102,6 +102,11 @@ impl Session {
                 }
             }
             (Some(Step::Get(keys) | Step::Undo(keys) | Step::Downgrade(keys)), _) => gets(keys),
+            (Some(Step::GetPresent(key)), View::Locked(transaction, lock)) => {
+                let view = View::Present(transaction, lock);
+                return Request::Read { view, known, reads: gets(&[*key]) };
+            }
+            (Some(Step::GetPresent(key)), _) => gets(&[*key]),
             (Some(Step::Unchanged { key, millis }), _) => {
                 let view = View::Unchanged(self.id, self.feed_times(*millis).start);
                 return Request::Read { view, known, reads: gets(&[*key]) };
@@ -246,6 +251,10 @@ impl Session {
             (view, at) => return Err(format!("a read of {view:?} has the time {at:?}")),
         }
         match (self.script.steps.get(self.step).cloned(), pages) {
+            (Some(Step::GetPresent(_)), [page]) => {
+                self.seen.extend(rows_of(page)?.into_iter().map(|(key, id)| (key, Some(id))));
+                self.leave_step();
+            }
             (Some(Step::Undo(_)), _) => _ = self.leave_step(),
             (Some(Step::Feed { keys, millis }), [page]) => {
                 let times = self.feed_times(millis);
