@@ -34,7 +34,7 @@ pub fn rename(file: &File, draft: &Path, path: &Path) -> io::Result<()> {
 /// # Errors
 /// Fails if the directory above it cannot be read, or if the disk fails.
 pub fn sync_name(path: &Path) -> io::Result<()> {
-    File::open(path.with_file_name("."))?.sync_all()
+    crate::stalls::watched(|| File::open(path.with_file_name("."))?.sync_all())
 }
 
 /// Writes the open file at `draft`, and renames it to `path`. A failure removes it.

@@ -11,8 +11,8 @@ use files::{Error, Files, Space};
 
 use crate::atomic_file::sync_name;
 use crate::gate::{DiskState, Gate};
-use crate::health::watched;
 use crate::histogram::Histogram;
+use crate::stalls::watched;
 use crate::{health, private};
 
 /// The length up to which a read allocates its buffer without asking for the size of the file.
@@ -150,7 +150,7 @@ impl DiskFiles {
 
 impl Files for DiskFiles {
     fn list(&self) -> Result<Vec<String>, Error> {
-        self.names().map_err(|error| self.failure(&error))
+        watched(|| self.names()).map_err(|error| self.failure(&error))
     }
 
     fn create(&mut self, name: &str) -> Result<(), Error> {
@@ -215,7 +215,7 @@ impl Files for DiskFiles {
 
     fn space(&self) -> Result<Space, Error> {
         let nearest = self.root.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
-        let space = self.check(health::Space::measure(nearest, self.gate.as_deref()))?;
+        let space = self.perform(|| health::Space::measure(nearest, self.gate.as_deref()))?;
         let space = space.unwrap_or(health::Space::UNLIMITED);
         Ok(Space { capacity: space.total, free: space.free })
     }
@@ -281,7 +281,7 @@ mod tests {
         assert!(made.success());
         // It cannot open the pipe until that has a writer.
         let reader = std::thread::spawn(move || files.read("a", 0, 1));
-        let mut watch = health::StallWatch::default();
+        let mut watch = crate::stalls::StallWatch::default();
         let deadline = Instant::now() + std::time::Duration::from_secs(60);
         while !watch.look() {
             assert!(Instant::now() < deadline, "The watch sees no stall.");

@@ -42,6 +42,7 @@ pub mod program;
 mod recovery;
 pub mod request_queue;
 mod srv;
+mod stalls;
 mod start;
 mod status;
 mod timing;

@@ -50,7 +50,7 @@ pub fn write(file: impl AsRef<Path>, content: impl AsRef<[u8]>) -> io::Result<()
 /// # Errors
 /// Fails if the folder exists, or if its parent cannot be written.
 pub fn create_dir(folder: impl AsRef<Path>) -> io::Result<()> {
-    DirBuilder::new().mode(FOLDER_MODE).create(folder)
+    crate::stalls::watched(|| DirBuilder::new().mode(FOLDER_MODE).create(folder))
 }
 
 /// Creates a folder and its missing parents, as [`fs::create_dir_all`] does. An existing folder

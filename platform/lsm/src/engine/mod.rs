@@ -61,9 +61,9 @@ pub struct Engine<T, W, R> {
     readers: BTreeMap<FileId, usize>,
     /// The tick before which no file counts as unused, if the last removal has failed.
     retry_removal_at: Option<u64>,
-    /// The tick from which it looks for orphans again, if that has failed. It is the last of all
-    /// ticks while the next attempt runs.
+    /// The tick from which it looks for orphans again, if that has failed.
     retry_orphans_at: Option<u64>,
+    has_warned_of_orphans: bool,
     cache: Cache<FileId>,
     /// The first block of each unfinished fetch.
     awaited: BTreeMap<BlockId, W>,
@@ -160,6 +160,7 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
             readers: BTreeMap::new(),
             retry_removal_at: None,
             retry_orphans_at: None,
+            has_warned_of_orphans: false,
             cache: Cache::default(),
             awaited: BTreeMap::new(),
             changes: VecDeque::new(),
@@ -189,7 +190,7 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
         // The file of a running flush would pass for an orphan.
         if self.retry_orphans_at.is_some_and(|it| self.now >= it) && self.flushing_tree().is_none()
         {
-            self.retry_orphans_at = Some(u64::MAX);
+            self.retry_orphans_at = None;
             self.remove_orphans();
         }
     }
@@ -270,13 +271,12 @@ impl<T: Copy + Ord + Default, W: Default, R: Read> Engine<T, W, R> {
             (Job::Reread(file, _), it) => self.end_reread(file, matches!(it, Outcome::Intact)),
             (Job::Remove(files), outcome) => self.end_removal(files, outcome),
             (Job::RemoveOrphans(_), Outcome::Missing(files)) => {
-                self.retry_orphans_at = None;
                 let reasons = files.iter().map(|it| (*it, format!("the file {it} is missing")));
                 vec![Event::Unreadable(reasons.collect())]
             }
             (Job::RemoveOrphans(_), outcome) => {
-                let retry_at = self.now + self.limits.flush_pause;
-                let has_warned = self.retry_orphans_at.replace(retry_at).is_some();
+                self.retry_orphans_at = Some(self.now + self.limits.flush_pause);
+                let has_warned = core::mem::replace(&mut self.has_warned_of_orphans, true);
                 if has_warned { Vec::new() } else { vec![outcome.into_failure()] }
             }
         }

@@ -14,8 +14,9 @@ use spans::responses;
 use super::clock::Clock;
 use crate::engine::Protocol;
 use crate::gate::Gate;
-use crate::health::{Health, Measurement, Space, StallWatch, SyncMeter};
+use crate::health::{Health, Measurement, Space, SyncMeter};
 use crate::log::{Identity, Log, incomplete_checkpoint_bytes};
+use crate::stalls::{StallWatch, watched};
 use crate::status::Status;
 
 /// The time between two measurements, and between two reports of them to a peer.
@@ -28,9 +29,10 @@ const ROLES_INTERVAL: Duration = Duration::from_millis(500);
 /// The roles in a [`Report`] of the members that no quorum needs.
 const LEARNER_ROLES: [&str; 4] = ["joining", "learner", "unstarted", "worker"];
 
-/// The running thread. It ends when this is dropped.
+/// The running threads. They end when this is dropped.
 pub struct DiskGuard {
     _stop: Sender<()>,
+    _stop_watch: Sender<()>,
     /// The time of the next look at the roles.
     roles_due: Option<Instant>,
 }
@@ -69,14 +71,13 @@ impl DiskGuard {
             syncs: SyncMeter::default(),
         };
         health.update(&instruments.measure());
+        health.set_start(instruments.started);
         let (_stop, stopped) = mpsc::channel();
-        let mut stalls = StallWatch::default();
+        let _stop_watch = watch(instruments.status.clone())?;
         let work = move || {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) && !is_stopping()
             {
-                health.set_stall(stalls.look());
                 health.update(&instruments.measure());
-                responses::set_leaderless(instruments.status.leader().is_none());
                 if let Some(successor) = health.take_successor() {
                     instruments.status.request_transfer(successor);
                 }
@@ -84,7 +85,7 @@ impl DiskGuard {
             health.set_stopping();
         };
         thread::Builder::new().name("disk-guard".into()).spawn(work)?;
-        Ok(DiskGuard { _stop, roles_due: None })
+        Ok(DiskGuard { _stop, _stop_watch, roles_due: None })
     }
 
     /// Returns whether a learner may have got its vote since [`DiskGuard::note_roles`].
@@ -99,6 +100,20 @@ impl DiskGuard {
         self.roles_due = (!learners.is_empty()).then(|| Instant::now() + ROLES_INTERVAL);
         health.set_learners(learners);
     }
+}
+
+/// Starts the thread that looks for hung operations, among them the measurements of the disk.
+fn watch(status: Arc<Status>) -> io::Result<Sender<()>> {
+    let (stop, stopped) = mpsc::channel();
+    let mut stalls = StallWatch::default();
+    let work = move || {
+        while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            status.health().set_stall(stalls.look());
+            responses::set_leaderless(status.leader().is_none());
+        }
+    };
+    thread::Builder::new().name("stall-watch".into()).spawn(work)?;
+    Ok(stop)
 }
 
 impl Instruments {
@@ -132,6 +147,6 @@ impl Instruments {
 
     /// Measures a directory. The log notices a disk that has failed.
     fn space(&self, directory: &Path) -> Option<Space> {
-        Space::measure(directory, self.gate.as_deref()).ok().flatten()
+        watched(|| Space::measure(directory, self.gate.as_deref())).ok().flatten()
     }
 }

@@ -258,7 +258,7 @@ impl<P: Served> EventLoop<P> {
     fn read_clock(&mut self) {
         self.environment.now = Instant::now();
         self.out.set_now(self.clock.now());
-        self.out.set_time_of_day(self.clock.time_of_day());
+        self.out.set_time_of_day(self.status.health().time_of_day(self.clock.time_of_day()));
     }
 
     /// Sleeps until input is available. Returns at once if the last iteration has left any.

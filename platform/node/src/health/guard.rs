@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use model::NodeId;
 
+use super::common_time::CommonTime;
 use super::pace;
 use super::space::Space;
 use super::verdict::{self, Peer, Vitals};
@@ -27,6 +28,9 @@ pub struct Guard {
     /// The member that should take over from it, and the uptime from which it may ask again.
     successor: Option<NodeId>,
     next_handover: Duration,
+    common_time: CommonTime,
+    /// The common time of day at the uptime 0.
+    pub origin: Duration,
 }
 
 /// One sample of a node's disk, clock and connections.
@@ -83,6 +87,7 @@ impl Guard {
             peer.vitals = vitals;
             peer.skew = Some(Duration::from_millis(self.own.time.abs_diff(vitals.time)));
             *heard = self.uptime;
+            self.common_time.note(from, Duration::from_millis(vitals.time), self.uptime);
         }
     }
 
@@ -91,6 +96,8 @@ impl Guard {
         let &Measurement { me, time, uptime, leader, sync_time, .. } = measurement;
         self.uptime = uptime;
         self.forget_outdated(measurement);
+        let has_peers = !self.peers.is_empty();
+        self.origin = self.common_time.update(Duration::from_millis(time), uptime, has_peers);
         let peers = Vec::from_iter(self.peers.iter().map(|(peer, _)| *peer));
         let is_disk_full = measurement.is_disk_full && !self.ignores_disk;
         let blocker = verdict::blocker(me, is_disk_full, leader, &peers, &self.learners);

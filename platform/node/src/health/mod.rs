@@ -3,28 +3,27 @@
 //! A front end calls [`Health::check_room`] before a request that adds data, and answers with its
 //! protocol's error. It reports anything else with [`Health::set`], and the probes show that.
 
+mod common_time;
 mod guard;
 mod pace;
 #[cfg(test)]
 mod simulation;
 mod space;
-mod stalls;
 mod verdict;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
 
-use model::NodeId;
+use model::{Moment, NodeId};
 
 use crate::mutex::lock;
 use guard::Guard;
 pub(crate) use guard::Measurement;
 pub use pace::SyncMeter;
 pub use space::Space;
-pub(crate) use stalls::{StallWatch, watched};
 pub(crate) use verdict::Vitals;
 
 /// The pause of a log between two attempts to get a segment on a disk without room.
@@ -36,6 +35,11 @@ pub struct Health {
     state: Mutex<State>,
     /// Whether the own disk is full or there is a blocker. Usual requests read only this.
     lacks_room: AtomicBool,
+    /// The uptime 0, once there is a measurement, and the common time then in milliseconds.
+    started: OnceLock<Instant>,
+    origin: AtomicU64,
+    /// Whether the process gets the common time in place of its own.
+    corrects_clock: AtomicBool,
 }
 
 /// Something that is wrong, with the reason for operators.
@@ -119,6 +123,30 @@ impl Health {
         lock(&self.state).guard.ignores_disk = true;
     }
 
+    /// Returns a reading of this machine's time of day, unless that is more than 10 s from the time
+    /// that its peers have last confirmed. It then returns their time.
+    pub fn common_time(&self, own: Moment) -> Moment {
+        let Some(started) = self.started.get() else { return own };
+        let common = Duration::from_millis(self.origin.load(Relaxed)) + started.elapsed();
+        Moment::ZERO + common_time::choose(Duration::from_nanos(own.0), common)
+    }
+
+    /// Declares that the process deletes data by its time of day, so that it gets the
+    /// [common one](Health::common_time).
+    pub fn correct_clock(&self) {
+        self.corrects_clock.store(true, Relaxed);
+    }
+
+    /// Returns the time of day for the process.
+    pub(crate) fn time_of_day(&self, own: Moment) -> Moment {
+        if self.corrects_clock.load(Relaxed) { self.common_time(own) } else { own }
+    }
+
+    /// Notes the instant from which the uptimes of the measurements count, after the first.
+    pub(crate) fn set_start(&self, started: Instant) {
+        _ = self.started.set(started);
+    }
+
     /// Sets or clears the problem of a subject, such as `gfs`. Logs its beginning and its end.
     pub fn set(&self, subject: &'static str, problem: Option<Problem>) {
         let before = match problem.clone() {
@@ -175,6 +203,8 @@ impl Health {
 
     pub(crate) fn set_stall(&self, has_stall: bool) {
         lock(&self.state).has_stall = has_stall;
+        let hung = || Problem::Impaired("an operation on a data file hangs: check the disk".into());
+        self.set("hung-disk", has_stall.then(hung));
     }
 
     /// Draws the conclusions from a measurement, and logs what has changed.
@@ -183,11 +213,8 @@ impl Health {
         state.space = measurement.space;
         let witness = state.guard.update(measurement);
         let Vitals { is_disk_full, blocker, .. } = state.guard.vitals();
-        let slowness = if state.has_stall {
-            Some("a read, write or sync of a data file hangs: check the disk")
-        } else {
-            state.guard.is_disk_slow().then_some("its disk is much slower than those of its peers")
-        };
+        let is_slow = state.guard.is_disk_slow();
+        self.origin.store(state.guard.origin.as_millis() as u64, Relaxed);
         drop(state);
 
         let has_lacked_room = self.lacks_room.swap(is_disk_full || blocker.is_some(), Relaxed);
@@ -204,7 +231,8 @@ impl Health {
             ))
         };
         self.set("clock", witness.map(describe));
-        self.set("slow-disk", slowness.map(|why| Problem::Impaired(why.into())));
+        let slow = || Problem::Impaired("its disk is much slower than those of its peers".into());
+        self.set("slow-disk", is_slow.then(slow));
     }
 
     /// Pauses a log that has no room. Returns whether it should try again.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The difference from which two clocks disagree. It is above the 7 s of a request, so a message
 /// that is late but still useful does not look like a wrong clock.
-const MAX_SKEW: Duration = Duration::from_secs(10);
+pub const MAX_SKEW: Duration = Duration::from_secs(10);
 
 /// What a node tells its peers about itself. It follows their messages, so fields keep their order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

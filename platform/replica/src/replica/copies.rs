@@ -25,8 +25,8 @@ impl KeptCommands {
     }
 }
 
-/// The periods of the retry timer for which a leader keeps the state of an interrupted transfer:
-/// 30 s. A later offer would have another state, and the transfer would begin again.
+/// The periods of the retry timer for which a leader keeps a state after the last fetch: 30 s.
+/// A later offer would have another state, and the transfer would begin again.
 pub(super) const SPARE_PERIODS: u8 = 15;
 
 /// The states that this node sends and receives.

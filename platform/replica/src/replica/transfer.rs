@@ -47,10 +47,9 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         };
         offered.is_in_use = true;
         offered.held_weight.get_or_insert(0);
-        let part = offered.state.part(offered.base.clone(), from);
-        offered.spare_periods = if part.next.is_some() { SPARE_PERIODS } else { 0 };
+        offered.spare_periods = SPARE_PERIODS;
         // Harmless to forget: the state is committed.
-        out.send(to, Message::State(part));
+        out.send(to, Message::State(offered.state.part(offered.base.clone(), from)));
     }
 
     /// Saves a part of a state, and fetches the next one or continues from the complete state.

@@ -191,6 +191,7 @@ impl Replication for OverGfs {
     }
 
     fn state(&self, node: Handle<Node>, own: &Member, config: &Config) -> Running {
+        node.status().health().correct_clock();
         let Loaded { services, token, tls, .. } = self.0.clone();
         let mut services = services.expect("`serve` has refused to start without them.");
         let mut near = services.gfs.config().clone();

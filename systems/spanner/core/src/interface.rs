@@ -58,9 +58,6 @@ pub enum Call {
     /// Says whether the disk is much slower than those of the other nodes, and returns
     /// [`Reply::Accepted`]. The node then hands its leaderships over.
     SlowDisk(bool),
-    /// Returns the latest time of day that a majority has reached as [`Reply::Moment`], or
-    /// [`Reply::Accepted`] if too few nodes answer.
-    TimeOfDay,
 }
 
 /// The reply to a call.
@@ -73,7 +70,7 @@ pub enum Reply {
     Later(u64),
     /// The reply of the cluster's log.
     Member(ReplicatedReply<u64>),
-    /// The time on the node's monotonic clock, or the time of day for [`Call::TimeOfDay`].
+    /// The time on the node's monotonic clock.
     Moment(Moment),
     /// The ranges and locks as this node sees them.
     Overview(Box<Overview>),
@@ -187,7 +184,6 @@ impl Display for Call {
             Call::Await(call) => write!(f, "await #{call}"),
             Call::Member(operation) => operation.fmt(f),
             Call::Machine(time) => time.fmt(f),
-            Call::TimeOfDay => f.write_str("time of day"),
             Call::Overview => f.write_str("overview"),
             Call::LacksRoom(lacks_room) => write!(f, "lacks room: {lacks_room}"),
             Call::SlowDisk(is_slow) => write!(f, "slow disk: {is_slow}"),

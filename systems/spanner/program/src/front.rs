@@ -14,7 +14,6 @@ use spanner::{Node, Registry, StoredNode};
 use spanner_sql::{Database, Error, Limits};
 
 use crate::access::Access;
-use crate::agreed_time::AgreedTime;
 use crate::backup::slices::{self, Buffers};
 use crate::map::Ranges;
 use crate::peer_port;
@@ -57,9 +56,8 @@ impl Front {
     pub fn new(node: Handle<StoredNode>, config: Config, limits: Limits, access: Access) -> Front {
         node.queue().leave_sampling_to_front();
         let files = UnnamedFiles::new(&config.data, node.clone());
-        let time = AgreedTime::start(node.clone());
-        let asker = Asker::new(&config);
-        let ranges = Arc::new(Ranges { node, me: config.me, asker, files, access, time });
+        let ranges =
+            Arc::new(Ranges { node, me: config.me, asker: Asker::new(&config), files, access });
         let database = Database::new(ranges.clone(), limits);
         let holder = database.clone();
         tokio::spawn(async move { holder.hold_snapshots().await });

@@ -2,7 +2,6 @@
 //! into the calls of a session, and joins the SQL of `spanner-sql` to the ranges of `spanner`.
 
 mod access;
-mod agreed_time;
 mod backup;
 mod client;
 mod connection;

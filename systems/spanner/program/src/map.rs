@@ -1,7 +1,6 @@
 //! The ranges of a running node, as the map that SQL calls.
 
 use std::cell::RefCell;
-use std::sync::Arc;
 use std::time::Duration;
 
 use model::{Moment, NodeId};
@@ -13,7 +12,6 @@ use spanner_sql::{Map, Task, TemporaryFiles};
 use truetime::MachineTime;
 
 use crate::access::Access;
-use crate::agreed_time::AgreedTime;
 use crate::machine_time::{error_bound, time_of_day};
 use crate::questions::Asker;
 use crate::scram::Verifier;
@@ -37,7 +35,6 @@ pub struct Ranges {
     pub asker: Asker,
     pub files: UnnamedFiles,
     pub access: Access,
-    pub time: Arc<AgreedTime>,
 }
 
 impl Map for Ranges {
@@ -63,7 +60,9 @@ impl Map for Ranges {
     }
 
     fn now(&self) -> Timestamp {
-        Timestamp(self.time.now())
+        let own = Moment::ZERO + Duration::from_micros(time_of_day());
+        let common = self.node.status().health().common_time(own);
+        Timestamp(Duration::from_nanos(common.0).as_micros() as u64)
     }
 
     fn lack_of_room(&self) -> Option<String> {

@@ -42,7 +42,7 @@ impl TrueTime {
     /// Sets the clock, if the node knows enough. No measurement of its last clock is valid now.
     fn set_clock(&mut self, out: &mut Out<Self>) {
         let now = out.now();
-        let time_of_day = self.common_time_of_day(out.now(), out.time_of_day());
+        let time_of_day = self.common_time_of_day(out);
         let mut clocks = self.credible_clocks(now, time_of_day);
         let has_runaway = clocks.len() < self.clocks(now).len();
         let ceiling = match self.mutant {
@@ -99,7 +99,7 @@ impl TrueTime {
     fn steer(&mut self, mut clock: SteeredClock, out: &Out<Self>) {
         let now = out.now();
         let own = clock.read(now);
-        let day = self.common_time_of_day(out.now(), out.time_of_day());
+        let day = self.common_time_of_day(out);
         let mut clocks = self.credible_clocks(now, day);
         let Some(median) = bounds_of(clocks.len().div_ceil(2), &mut clocks) else { return };
         let (behind, ahead) = (median.earliest - own, own - median.latest);
@@ -151,12 +151,12 @@ impl TrueTime {
         }
     }
 
-    /// Returns the latest time of day that a majority has reached, given this node's monotonic
-    /// clock and its `own` time of day. So a minority cannot move the clocks forward, which could
-    /// never be undone.
-    pub fn common_time_of_day(&self, now: Moment, own: Moment) -> Option<Moment> {
+    /// Returns the latest time of day that a majority has reached. So a minority cannot move the
+    /// clocks forward, which could never be undone.
+    fn common_time_of_day(&self, out: &Out<Self>) -> Option<Moment> {
+        let now = out.now();
         let others = self.answering(now).map(|peer| shift(now, peer.time_of_day));
-        let all = others.chain(self.is_voter().then_some(own));
+        let all = others.chain(self.is_voter().then(|| out.time_of_day()));
         reached_by(self.record.voters.majority(), all)
     }
 

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use clap::Args;
@@ -44,6 +44,9 @@ use crate::agent::Running;
 use feeds::Feeds;
 use parameters::Parameters;
 use reply::{Refusal, Reply};
+
+/// The time from which a request that its client gives up counts as failed.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The maximum size of a request's body in bytes: Consul's largest value of a key.
 pub const MAX_BODY: usize = 512 << 10;
@@ -138,18 +141,38 @@ pub fn read_all(input: &[u8]) -> usize {
     results.into_iter().filter(|is_valid| *is_valid).count()
 }
 
+/// A request in progress. It counts when this is dropped, also if its client has left.
+struct CountedRequest {
+    name: &'static str,
+    began: Instant,
+    /// Whether it may wait for a change, so that a healthy agent lets it last.
+    is_blocking: bool,
+    outcome: Option<responses::Outcome>,
+}
+
+impl Drop for CountedRequest {
+    fn drop(&mut self) {
+        let has_failed = !self.is_blocking && self.began.elapsed() >= PATIENCE;
+        if let Some(outcome) = self.outcome.or(has_failed.then_some(responses::Outcome::Failed)) {
+            responses::count(self.name, outcome);
+        }
+    }
+}
+
 async fn answer(context: Arc<Context>, request: Request<Incoming>) -> Reply {
     let counts = &context.running.counts;
     counts.requests.fetch_add(1, Relaxed);
-    let began = std::time::Instant::now();
+    let began = Instant::now();
     let is_change = matches!(*request.method(), Method::PUT | Method::DELETE);
     let name = if is_change { "change" } else { "query" };
     let caller = request.headers().get(spans::HEADER).map(HeaderValue::as_bytes);
     let mut span = Span::server(name, caller);
+    let is_blocking = request.uri().query().is_some_and(|query| query.contains("index="));
+    let mut counted = CountedRequest { name, began, is_blocking, outcome: None };
     let response = span.around(pin!(respond(&context, request))).await;
     // The status of a reply may describe the health of a service.
     let outcome = response.as_ref().err().map_or(responses::Outcome::Ok, Refusal::outcome);
-    responses::count(name, outcome);
+    counted.outcome = Some(outcome);
     let response = response.unwrap_or_else(Refusal::into_reply);
     if is_change {
         counts.durations.add(began.elapsed());

@@ -27,7 +27,7 @@ pub(super) const BEGINNING: Moment = Moment(100 * SECONDS);
 const RACING: Id = 100_000;
 const FOLLOWING: Id = 200_000;
 
-/// The same for the reads at the very timestamp of a write. A follower may still have it prepared.
+/// The distance of the reads at the very timestamp of a write, which a follower may have prepared.
 const EXACT: Id = 400_000;
 
 /// The numbers of the requests that follow an election, a split, a merge or a slow job.

@@ -29,7 +29,7 @@ pub(super) struct Deployment {
     pub(super) skew: Duration,
     /// One in this many jobs on files is slow, or none if it is 0.
     pub(super) slow_jobs: u32,
-    /// One in this many meets an error of the disk, or none if it is 0.
+    /// One in this many jobs on files meets an error of the disk, or none if it is 0.
     pub(super) failing_jobs: u32,
 }
 

@@ -18,6 +18,8 @@ pub struct Feed {
     values: BTreeSet<Value>,
     /// The keys with too many values, each with the first time that is left out.
     cuts: BTreeMap<Key, u64>,
+    /// Whether it also claims that no commit has removed one of its keys.
+    denies_removals: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -31,7 +33,12 @@ impl Feed {
     /// Returns an empty read of the commits after `since` and up to `at`.
     pub(super) fn new(keys: Range<Key>, since: Timestamp, at: Timestamp) -> Feed {
         let times = since.0 + 1..at.0.max(since.0) + 1;
-        Feed { keys, times, values: BTreeSet::new(), cuts: BTreeMap::new() }
+        Feed { keys, times, values: BTreeSet::new(), cuts: BTreeMap::new(), denies_removals: false }
+    }
+
+    /// Returns the claim that no commit has written a key after `since` and up to `at`.
+    pub(super) fn unchanged(key: Key, since: Timestamp, at: Timestamp) -> Feed {
+        Feed { denies_removals: true, ..Feed::new(key..key + 1, since, at) }
     }
 
     pub(super) fn add(&mut self, page: &Page) -> Result<(), String> {
@@ -40,7 +47,8 @@ impl Feed {
             let key = decode(key).ok_or_else(malformed)?;
             let (Timestamp(at), value) = feed::decode(row).ok_or_else(malformed)?;
             let is_new = if value.is_empty() {
-                self.cuts.insert(key, at).is_none()
+                let has_value = self.values.iter().any(|it| it.key == key);
+                has_value && self.cuts.insert(key, at).is_none()
             } else {
                 self.values.insert(Value { key, at, writer: decode(&value).ok_or_else(malformed)? })
             };
@@ -55,8 +63,10 @@ impl Feed {
         let mut values = BTreeSet::new();
         for (&key, versions) in versions.range(self.keys.clone()) {
             let end = self.cuts.get(&key).copied().unwrap_or(self.times.end);
-            for (&at, (_, value)) in versions.range(self.times.start..end) {
-                values.extend(value.map(|writer| Value { key, at, writer }));
+            for (&at, &(writer, value)) in versions.range(self.times.start..end) {
+                if value.is_some() || self.denies_removals {
+                    values.insert(Value { key, at, writer });
+                }
             }
         }
         values

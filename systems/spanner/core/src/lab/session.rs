@@ -190,13 +190,16 @@ impl Session {
                 self.parts += 1;
                 None
             }
-            Err(Refusal::Changed) => self.leave_step(),
+            Err(Refusal::Changed)
+                if matches!(self.script.steps.get(self.step), Some(Step::Unchanged { .. })) =>
+            {
+                self.leave_step()
+            }
             Ok(Response::Read { at: Some(at), .. })
                 if let Some(&Step::Unchanged { key, millis }) =
                     self.script.steps.get(self.step) =>
             {
-                // It claims as much as an empty feed does.
-                self.feeds.push(Feed::new(key..key + 1, self.feed_times(millis).start, at));
+                self.feeds.push(Feed::unchanged(key, self.feed_times(millis).start, at));
                 self.leave_step()
             }
             Ok(Response::Read { at, pages }) if !is_writing => {

@@ -27,8 +27,8 @@ use crate::names::RangeId;
 use crate::range::Range;
 use crate::settings::Ticks;
 
-/// The election timeouts for which a node that was silent gets no leadership for the balance or for
-/// its region. One that keeps pausing would otherwise stall its ranges again and again.
+/// The election timeouts for which a node that was silent gets a leadership only as a last resort.
+/// One that keeps pausing would otherwise stall its ranges again and again.
 const PROBATION: Ticks = 10;
 
 /// The next step of a range.
@@ -132,7 +132,8 @@ impl Node {
         });
         let rank = |node: &NodeId| {
             let is_preferred = localities.is_preferred(*node);
-            (Reverse(self.fitness(*node)), !is_preferred, self.status(*node).leaders)
+            let fitness = (self.fitness(*node), self.is_steady(*node));
+            (Reverse(fitness), !is_preferred, self.status(*node).leaders)
         };
         let successor = successors.clone().min_by_key(rank);
         if self.status(me).is_stopping {
@@ -166,11 +167,8 @@ impl Node {
         if let Some(candidate) = self.next_replica(voters, slack) {
             return Some(Step::Add(candidate));
         }
-        let probation = PROBATION * self.local.settings.groups.election;
-        let successors = successors.filter(|node| {
-            self.fitness(*node) >= self.fitness(me)
-                && !self.groups.was_missed_within(*node, probation)
-        });
+        let successors = successors
+            .filter(|node| self.fitness(*node) >= self.fitness(me) && self.is_steady(*node));
         let is_preferred = localities.is_preferred(me);
         let preferred = successors.clone().filter(|node| localities.is_preferred(*node));
         if !is_preferred && let Some(node) = preferred.min_by_key(rank) {
@@ -287,6 +285,10 @@ impl Node {
         self.groups.is_live(node)
             && self.statuses.get(&node).is_some_and(|status| !status.is_stopping)
             && !self.is_retired(node)
+    }
+
+    fn is_steady(&self, node: NodeId) -> bool {
+        !self.groups.was_missed_within(node, PROBATION * self.local.settings.groups.election)
     }
 
     /// Returns whether a member lacks so few entries of a range that it may lead next.

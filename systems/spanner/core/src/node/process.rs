@@ -249,10 +249,6 @@ impl Node {
                 });
                 Reply::Moment(out.now())
             }
-            Call::TimeOfDay => {
-                let common = self.time.common_time_of_day(out.now(), out.time_of_day());
-                common.map_or(Reply::Accepted, Reply::Moment)
-            }
             Call::Overview => Reply::Overview(Box::new(self.overview(out.now()))),
             Call::LacksRoom(lacks_room) => {
                 self.store.lacks_room = lacks_room;

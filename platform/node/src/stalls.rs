@@ -41,8 +41,12 @@ struct Operation {
     looks: u32,
 }
 
-/// Runs one operation on a file. It must not call this function again.
+/// Runs one operation on a file.
 pub fn watched<T>(operation: impl FnOnce() -> T) -> T {
+    let is_nested = COUNT.with(|count| count.load(Relaxed) % 2 == 1);
+    if is_nested {
+        return operation();
+    }
     COUNT.with(|count| count.fetch_add(1, Relaxed));
     let result = operation();
     COUNT.with(|count| count.fetch_add(1, Relaxed));
