@@ -83,7 +83,8 @@ impl Node {
     }
 
     /// Returns the number of this node's ranges that may not survive the loss of a node. They have
-    /// no leader, or it leads them and they lack a voter that is live, up to date and not retired.
+    /// no leader, or lack a voter that is not retired. A leader also knows which voters are dead or
+    /// behind. Followers count too, because leaders move while an operator asks each node in turn.
     pub(crate) fn short_ranges(&self) -> u64 {
         let wanted = self.wanted_replicas();
         let is_short = |(id, group): &(RangeId, &Group<Range>)| {
@@ -94,7 +95,11 @@ impl Node {
             };
             match self.leaders.contains_key(id) {
                 true => group.steady_voters().into_iter().filter(counts).count() < wanted,
-                false => self.groups.claimant(*id).is_none(),
+                false => {
+                    let staying =
+                        group.steady_voters().into_iter().filter(|it| !self.is_retired(*it));
+                    self.groups.claimant(*id).is_none() || staying.count() < wanted
+                }
             }
         };
         self.groups.from(RangeId(0)).filter(is_short).count() as u64

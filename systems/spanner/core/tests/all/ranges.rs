@@ -16,10 +16,10 @@ pub fn count(cluster: &mut Cluster, node: u16) -> usize {
     cluster.scan(node, View::Strong, forwards(span("", ""))).len()
 }
 
-/// Returns the sum of the gauge `ranges_short` over all nodes.
+/// Returns the greatest gauge `ranges_short` of all nodes.
 fn short(cluster: &Cluster) -> i64 {
     let gauges = cluster.running().into_iter().flat_map(|node| cluster.node(node).report().gauges);
-    gauges.filter(|(name, ..)| *name == "ranges_short").map(|(.., value)| value).sum()
+    gauges.filter(|(name, ..)| *name == "ranges_short").map(|(.., value)| value).max().unwrap()
 }
 
 pub fn has_member(cluster: &Cluster, node: u16, member: NodeId) -> bool {

@@ -27,7 +27,7 @@ pub const PROFILE: Profile = Profile::new(
         Alert::new(
             Sum("ranges_short"),
             Severity::Warning,
-            "Ranges that lack a live replica or a leader: {count}.",
+            "Replicas of ranges that lack a live replica or a leader: {count}.",
             "They may not survive another failure. Stop no node until every member is up:",
             "{program} members {peers}",
         ),
