@@ -139,7 +139,7 @@ def check_spanner(browser, options):
         waiter.wait()
         os.kill(pids[2], signal.SIGKILL)
         wait_for_text(browser, "#findings", "n2 is down")
-        wait_for_text(browser, "#findings", "Ranges that lack a live replica")
+        wait_for_text(browser, "#findings", "ranges that lack a live replica")
         wait_for_text(browser, "#findings .command", f"members 127.0.0.1:{PORT + 1} --remove n2")
         wait_for_text(browser, "#nodes tr:last-child", "down")
         browser.screenshot(options.screenshots, "spanner-node-down")

@@ -135,17 +135,3 @@ fn a_node_that_keeps_pausing_gets_ranges_only_once_it_is_steady() {
     }
     cluster.until("n2 leads again", |it| leaders(it, 0).contains(&2));
 }
-
-#[test]
-fn a_follower_also_reports_a_range_that_lacks_a_voter() {
-    // An operator asks one node after the other, and a leader may move in between.
-    let mut cluster = Cluster::with(2, Settings::default(), None, 1);
-    cluster.write(0, vec![put("a", "1")]);
-    cluster.hold(">n2 r1 ");
-    cluster.join();
-    cluster.run_for(2000);
-    for node in [0, 1] {
-        let gauges = cluster.node(node).report().gauges;
-        assert!(gauges.iter().any(|it| matches!(it, ("ranges_short", _, 1))), "n{node}");
-    }
-}

@@ -18,8 +18,12 @@ pub fn count(cluster: &mut Cluster, node: u16) -> usize {
 
 /// Returns the greatest gauge `ranges_short` of all nodes.
 fn short(cluster: &Cluster) -> i64 {
+    short_by_node(cluster).into_iter().max().unwrap()
+}
+
+fn short_by_node(cluster: &Cluster) -> Vec<i64> {
     let gauges = cluster.running().into_iter().flat_map(|node| cluster.node(node).report().gauges);
-    gauges.filter(|(name, ..)| *name == "ranges_short").map(|(.., value)| value).max().unwrap()
+    gauges.filter(|(name, ..)| *name == "ranges_short").map(|(.., value)| value).collect()
 }
 
 pub fn has_member(cluster: &Cluster, node: u16, member: NodeId) -> bool {
@@ -213,13 +217,14 @@ fn a_range_is_short_while_its_third_replica_does_not_vote() {
     cluster.hold("Part 0");
     cluster.join();
     cluster.until("it has a learner", |it| it.routes(0)[0].replicas.len() == 3);
-    assert_eq!(short(&cluster), 1);
+    // An operator asks one node after the other, and the leader may move in between.
+    assert_eq!(short_by_node(&cluster), [1, 1, 0]);
     cluster.take_held();
     cluster.until("no range is short", |it| short(it) == 0);
     let leader = cluster.routes(0)[0].leader.0;
     cluster.hold("Vote");
     cluster.crash(leader);
-    cluster.until("both others miss the leader", |it| short(it) == 2);
+    cluster.until("both others miss the leader", |it| short_by_node(it) == [1, 1]);
 }
 
 #[test]
