@@ -146,3 +146,38 @@ fn a_build_in_batches_does_not_wait_for_one_that_its_transaction_has_rolled_back
     assert_eq!(client.query("CREATE INDEX ON t (v)").responses(), "C:CREATE_INDEX Z:T");
     assert_eq!(client.rows("COMMIT; SELECT count(*) FROM t WHERE v BETWEEN 3 AND 5"), "3");
 }
+
+#[test]
+fn a_definition_waits_only_for_those_of_the_same_objects() {
+    let cluster = cluster(1, &[]);
+    let [mut holder, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    holder.rows("CREATE TABLE t (n int); CREATE TABLE u (n int); CREATE SEQUENCE s");
+    for level in ["READ COMMITTED", "SERIALIZABLE"] {
+        let begin = format!("BEGIN ISOLATION LEVEL {level}");
+        holder.rows(&format!("{begin}; CREATE TEMP TABLE own (n int) ON COMMIT DROP"));
+        holder.rows("ALTER TABLE t ADD a int; CREATE TABLE new (n int DEFAULT nextval('s'))");
+        other.rows("CREATE TEMP TABLE own (n int); CREATE INDEX ON u (n); DROP TABLE own");
+        other.query(&format!("{begin}; ALTER TABLE t DROP a; DROP TABLE new; COMMIT")).flush();
+        wait_for_waits(&cluster, 1);
+        holder.rows("COMMIT");
+        assert!(other.responses().ends_with("C:DROP_TABLE C:COMMIT Z:I"));
+    }
+    // Only its result shows that this definition needs the sequence.
+    holder.rows("BEGIN; DROP SEQUENCE s");
+    other.query("BEGIN; CREATE TABLE new (n int DEFAULT nextval('s'))").flush();
+    wait_for_waits(&cluster, 1);
+    holder.rows("COMMIT");
+    assert_eq!(other.responses(), "C:BEGIN E:42P01 Z:E");
+}
+
+#[test]
+fn an_older_definition_waits_for_its_turn_to_commit() {
+    let cluster = cluster(1, &[]);
+    let [mut older, mut younger] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    older.rows("BEGIN; CREATE TEMP TABLE own (n int)");
+    younger.rows("BEGIN; CREATE TABLE t (n int); SELECT count(*) FROM pg_class");
+    older.query("COMMIT").flush();
+    wait_for_waits(&cluster, 1);
+    assert_eq!(younger.query("COMMIT").responses(), "C:COMMIT Z:I");
+    assert_eq!(older.responses(), "C:COMMIT Z:I");
+}

@@ -10,7 +10,7 @@ use spanner_syntax::ast::TableLock;
 use crate::catalog::FIRST_OID;
 use crate::store::LockSpace;
 
-/// The table that stands for the lock of the whole catalog: `pg_class`.
+/// The table that stands for the locks of the catalog: `pg_class`.
 const CATALOG: u32 = 1259;
 
 /// The names of the modes, in the order of [`TableLock`].
@@ -69,6 +69,7 @@ impl SessionLock {
         }
         let table = match u32::from_be_bytes(*key.first_chunk()?) {
             0 => CATALOG,
+            _ if LockSpace::Catalog.name_of(key).is_some() => CATALOG,
             // The last OID has the feed.
             1..FIRST_OID | u32::MAX => return None,
             oid => oid,

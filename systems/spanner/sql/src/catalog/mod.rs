@@ -6,12 +6,14 @@
 
 mod access;
 mod aliases;
+mod changes;
 mod citext;
 mod composite;
 mod declared;
 mod derivation;
 mod format;
 pub mod layout;
+mod locks;
 mod namespace;
 mod object;
 mod partition;
@@ -32,6 +34,7 @@ pub use declared::{Declared, Element, RowType};
 pub use derivation::{Derivation, is_collatable};
 pub use format::{decode, encode, encode_relation};
 pub use layout::SystemTable;
+pub use locks::{CatalogLocks, Target};
 pub use namespace::*;
 pub use object::*;
 pub use partition::*;

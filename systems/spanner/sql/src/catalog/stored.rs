@@ -13,7 +13,7 @@ use super::relation::{FIRST_OID, ForeignKey, Index, Relation, Sequence, Table, V
 use super::rights::Properties;
 use super::routine::Routine;
 
-/// The key of the header. Every change of the catalog locks and writes it.
+/// The key of the header. The commit of every change of the catalog locks and writes it.
 pub const HEADER_KEY: &[u8] = &[0; 4];
 
 /// Every definition at one time, of all databases.

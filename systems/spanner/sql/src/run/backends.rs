@@ -119,7 +119,7 @@ impl Context {
 
 impl SessionState {
     /// Waits for the sessions of a database that a definition drops or renames, or with FORCE ends
-    /// them. It comes before the lock of the catalog, which one of them may have.
+    /// them. It comes before the locks of the definition, which one of them may have.
     pub async fn vacate_database(&mut self, definition: &Definition) -> Result<()> {
         let (names, is_forced) = match definition {
             Definition::Alone(inner) => return Box::pin(self.vacate_database(inner)).await,

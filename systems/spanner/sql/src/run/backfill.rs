@@ -4,7 +4,7 @@
 //! catalog lacks, or a value after the last column of each row. The definition stays atomic, and
 //! its failure leaves only such invisible data.
 //!
-//! A definition may lose the lock of the catalog without notice. So each batch locks a *marker*
+//! A definition may lose the lock of its table without notice. So each batch locks a *marker*
 //! within the table's fence, and the definition locks and removes that before it commits.
 //!
 //! The data of a failed definition stays until the table gets its next index or column.
@@ -299,7 +299,8 @@ impl SessionState {
         batch.set_isolation(Isolation::ReadCommitted);
         let found = batch.lock_all(std::slice::from_ref(marker), access).await?.remove(0);
         // The fences have shown the helper every change of the table.
-        self.transaction.check_catalog_lock(&batch.snapshot.catalog)?;
+        let table = u32::from_be_bytes(*marker.first_chunk().expect("It is a key of its table."));
+        self.transaction.check_base(&batch.snapshot.catalog, table)?;
         Ok((batch, found))
     }
 }

@@ -1,20 +1,16 @@
 //! The state to which a savepoint, or a block of PL/pgSQL with EXCEPTION, can return.
 
-use std::sync::Arc;
-
 use super::{Context, Timings, release};
-use crate::catalog::Catalog;
 use crate::run::routine::DeferredMark;
 use crate::settings::Settings;
-use crate::store::{LockMark, Mark, PendingMark};
+use crate::store::{DefinitionMark, LockMark, Mark, PendingMark};
 use crate::sync::lock;
 
 pub struct Checkpoint {
     mark: Mark,
     /// The number of restarts of sequences before it.
     restarts: usize,
-    /// The transaction's own catalog, if it had one.
-    catalog: Option<Arc<Catalog>>,
+    definitions: DefinitionMark,
     settings: [Settings; 2],
     timings: Timings,
     pub advisory_mark: usize,
@@ -30,11 +26,24 @@ impl Context {
     /// Returns the present state. The buffer must keep its undo log from now on.
     pub fn checkpoint(&mut self) -> Checkpoint {
         let locks = self.transaction.mark_locks();
+        self.checkpoint_at(locks)
+    }
+
+    /// Returns the present state, for a rollback that keeps all locks.
+    pub fn checkpoint_with_all_locks(&mut self) -> Checkpoint {
+        // An empty buffer returns without an undo log, which would double a large definition.
+        if !self.transaction.buffer.is_empty() {
+            self.transaction.buffer.keep_undo();
+        }
+        self.checkpoint_at(self.transaction.last_lock_mark())
+    }
+
+    fn checkpoint_at(&self, locks: LockMark) -> Checkpoint {
         let transaction = &self.transaction;
         Checkpoint {
             mark: transaction.buffer.mark(),
             restarts: transaction.restarts.len(),
-            catalog: transaction.base.as_ref().map(|_| transaction.snapshot.catalog.clone()),
+            definitions: transaction.mark_definitions(),
             settings: self.save_settings(),
             timings: self.deferred.timings.clone(),
             advisory_mark: self.advisory.mark(),
@@ -47,9 +56,8 @@ impl Context {
 
     pub async fn roll_back_to(&mut self, checkpoint: &Checkpoint) {
         self.roll_back_writes(checkpoint.mark, checkpoint.restarts);
-        if let Some(catalog) = checkpoint.catalog.clone().or(self.transaction.base.clone()) {
-            self.deferred.roll_back(&catalog);
-            self.transaction.snapshot.catalog = catalog;
+        if let Some(header) = self.transaction.roll_back_definitions(&checkpoint.definitions) {
+            self.deferred.roll_back(header);
             self.sequences.forget_all();
         }
         self.restore_settings(&checkpoint.settings);

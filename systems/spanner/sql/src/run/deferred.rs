@@ -10,7 +10,7 @@ use spanner_syntax::ast::Name;
 use spanner_values::{Result, Row, Type, code, fail};
 
 use super::Context;
-use crate::catalog::{Catalog, FIRST_OID, ForeignKey, Table, Timing};
+use crate::catalog::{FIRST_OID, ForeignKey, Header, Table, Timing};
 
 /// The table whose change has made a check necessary. It decides the words of the error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,8 +59,8 @@ impl Deferred {
     }
 
     /// Forgets the constraints whose creation was rolled back, since others will get their OIDs.
-    pub(super) fn roll_back(&mut self, restored: &Catalog) {
-        let last = FIRST_OID + restored.header.assigned_oids;
+    pub(super) fn roll_back(&mut self, restored: Header) {
+        let last = FIRST_OID + restored.assigned_oids;
         self.pending.retain(|(oid, _), _| *oid <= last);
         self.unique.retain(|(oid, _), _| *oid <= last);
     }

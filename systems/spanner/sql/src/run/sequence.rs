@@ -85,7 +85,7 @@ impl SessionState {
         if transaction.base.is_some() || !transaction.buffer.is_empty() {
             transaction.take_released_guards(true).await?;
         }
-        if transaction.base.is_some() || transaction.buffer.is_empty() {
+        if transaction.has_catalog_lock || transaction.buffer.is_empty() {
             return Ok(());
         }
         let mut guards = Vec::new();
@@ -235,10 +235,10 @@ impl SessionState {
     /// Makes sure that the transaction does not commit after a restart that it does not know.
     async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
         let transaction = &mut self.transaction;
-        let is_safe = transaction.is_final_reader() || transaction.guarded.contains(&sequence.oid);
-        if !is_safe && transaction.base.is_some() {
-            transaction.take_guard(sequence.oid, guard_key(sequence.oid)).await?;
-        } else if !is_safe {
+        let is_own =
+            transaction.base.as_ref().is_some_and(|it| !it.relations.contains_key(&sequence.oid));
+        if !is_own && !transaction.is_final_reader() && !transaction.guarded.contains(&sequence.oid)
+        {
             transaction.begin_writing()?;
             transaction.lock_reads().await?;
             if let Some((table, _)) = sequence.owner
@@ -275,14 +275,14 @@ impl SessionState {
     ) -> Result<VecDeque<i64>> {
         let caller = &mut self.transaction;
         let mut keys = Vec::new();
-        // While the caller has the catalog or the guard, only the caller itself can hold the gate.
-        if caller.base.is_none() && caller.gated.contains(&sequence.oid) {
+        // While the caller has the guard, only the caller itself can hold the gate.
+        if caller.gated.contains(&sequence.oid) {
             // The release of its own lock of the gate may have failed.
             caller.take_released_guards(true).await?;
             if !caller.guarded.contains(&sequence.oid) {
                 caller.take_guard(sequence.oid, guard_key(sequence.oid)).await?;
             }
-        } else if caller.base.is_none() {
+        } else {
             keys.push(gate_key(sequence.oid));
         }
         keys.push(state_key(sequence.oid));
@@ -292,7 +292,7 @@ impl SessionState {
             let error = match own.get_all(&keys, Lock::Exclusive).await {
                 Ok(mut stored) => {
                     // The fences have shown `own` every change of the sequence.
-                    caller.check_catalog_lock(&own.snapshot.catalog)?;
+                    caller.check_base(&own.snapshot.catalog, sequence.oid)?;
                     // After a restart, the caller's statement begins again and wastes no value.
                     caller.catch_up()?;
                     // ALTER SEQUENCE may have committed while the step waited.

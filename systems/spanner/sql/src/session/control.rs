@@ -134,6 +134,9 @@ impl Session {
         if !self.context.deferred.is_empty() {
             Box::pin(self.context.check_deferred(true)).await?;
         }
+        if self.context.transaction.has_changes() {
+            Box::pin(self.context.transaction.lock_catalog()).await?;
+        }
         self.context.end_temporary_rows().await?;
         self.context.guard_before_commit().await?;
         if !self.context.advisory.is_empty() {

@@ -269,7 +269,9 @@ impl Session {
             .iter()
             .any(|it| error.code.starts_with(it));
         let is_aborted = transaction.is_lost && error.code == code::SERIALIZATION;
-        if is_final || is_aborted || transaction.base.is_some() {
+        // A new attempt would not take back the definitions of this one.
+        let may_have_defined = transaction.base.is_some() && !self.context.may_restart;
+        if is_final || is_aborted || may_have_defined || transaction.has_catalog_lock {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;
@@ -290,6 +292,9 @@ impl Session {
             || compiled.has_unfenced_call
             || !compiled.footprint.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
+        if compiled.footprint.has_system_table {
+            transaction.lock_catalog_for_listing().await?;
+        }
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
         if compiled.footprint.reads_catalog
             || (has_no_catalog && !compiled.footprint.relations.is_empty())
@@ -463,7 +468,8 @@ impl Session {
                 ),
                 false,
             ),
-            (_, Statement::Define(..)) if self.context.transaction.listing.is_some() => {
+            (_, Statement::Define(_, definition)) if self.context.transaction.listing.is_some() => {
+                Box::pin(self.context.await_subjects(definition)).await?;
                 // The change may wait for another, which the system tables must then know of.
                 Box::pin(self.context.transaction.reserve_catalog()).await?;
                 Box::pin(self.renew_listing()).await?;

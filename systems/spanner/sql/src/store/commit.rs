@@ -24,7 +24,7 @@ impl Transaction {
     /// Commits. It returns the time of the commit, if there were writes.
     pub async fn commit(&mut self) -> Result<Result<Option<Timestamp>, Refusal>> {
         self.check_alive()?;
-        assert!(self.base.is_none() || self.has_locks, "A change of the catalog has its lock.");
+        assert!(!self.has_changes() || self.has_catalog_lock, "A change has locked the header.");
         if !self.buffer.is_empty() {
             self.lock_reads().await?;
         }
@@ -53,6 +53,7 @@ impl Transaction {
                 let known = self.snapshot.known;
                 self.call_commit(Request::Commit { transaction: self.id, known, writes }).await?
             };
+            self.turn = None;
             match outcome {
                 Ok(Response::Committed(known)) => {
                     if changes_catalog {

@@ -17,24 +17,7 @@ impl Transaction {
         let own = &self.snapshot.catalog;
         let Some(listing) = self.outdated_listing() else { return own.clone() };
         let Some(base) = &self.base else { return listing.catalog.clone() };
-        let mut shown = Catalog::clone(&listing.catalog);
-        // A name can move between relations, so all old ones go first.
-        differences(base, own).for_each(|oid| shown.remove(oid));
-        for relation in differences(base, own).filter_map(|oid| own.relations.get(&oid)) {
-            let schema = relation.properties().schema;
-            let is_free = relation.names().all(|(name, _)| shown.lookup(schema, name).is_none());
-            assert!(is_free, "A transaction takes no name that its system tables show.");
-            shown.put(relation.clone());
-        }
-        for oid in base.objects.keys().filter(|oid| !own.objects.contains_key(oid)) {
-            shown.remove(*oid);
-        }
-        for (oid, object) in &own.objects {
-            if base.objects.get(oid) != Some(object) {
-                shown.put_object(object.clone());
-            }
-        }
-        shown.into()
+        listing.catalog.with_changes(base, own).into()
     }
 
     /// Fails if the system tables show another definition of a relation.
@@ -57,7 +40,7 @@ impl Transaction {
     /// Fails unless the system tables show what it has changed since `before`, and views of that.
     pub fn check_listed_changes(&self, before: &Catalog) -> Result<()> {
         let Some(listing) = self.outdated_listing() else { return Ok(()) };
-        for oid in differences(before, &self.snapshot.catalog) {
+        for oid in before.changed_relations(&self.snapshot.catalog) {
             self.check_listed(oid)?;
             for view in listing.catalog.views() {
                 if view.uses.iter().any(|it| it.0 == oid) {
@@ -76,11 +59,4 @@ impl Transaction {
             _ => Ok(()),
         }
     }
-}
-
-/// Returns the OIDs of the relations that the second catalog drops, changes or adds.
-fn differences<'a>(old: &'a Catalog, new: &'a Catalog) -> impl Iterator<Item = u32> {
-    let dropped = old.relations.keys().filter(|oid| !new.relations.contains_key(oid));
-    let changed = new.relations.iter().filter(|(oid, it)| old.relations.get(oid) != Some(it));
-    dropped.chain(changed.map(|(oid, _)| oid)).copied()
 }

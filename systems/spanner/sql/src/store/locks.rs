@@ -43,6 +43,10 @@ pub enum LockSpace {
     Advisory = 2,
     /// The keys that keep an advisory lock from its next holder while a commit is in flight.
     Witness = 3,
+    /// The parts of the catalog.
+    Catalog = 4,
+    /// The OIDs that transactions have claimed.
+    Oid = 5,
 }
 
 impl LockSpace {

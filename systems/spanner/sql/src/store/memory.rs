@@ -1,7 +1,8 @@
 //! A map in one process's memory, for tests. It keeps every version.
 //!
 //! It takes no locks. A commit aborts if a key that its transaction has read has changed since,
-//! which gives the same serializable outcomes without waiting.
+//! which gives the same serializable outcomes without waiting. It skips only the claim of an OID
+//! that another transaction has.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
@@ -11,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use spanner_keys::*;
 
-use super::RowFilters;
+use super::{LockSpace, RowFilters};
 use crate::sync::lock;
 use crate::{Map, Task};
 
@@ -128,6 +129,11 @@ impl State {
         found.map_or(Ok(()), |fence| Err(Refusal::Fenced(fence.1)))
     }
 
+    fn is_read_by_other(&self, span: &Span, own: TransactionNumber) -> bool {
+        let others = self.reads.iter().filter(|(number, _)| **number != own);
+        others.flat_map(|(_, reads)| reads).any(|(read, _)| read == span)
+    }
+
     fn read(
         &mut self,
         read: Read,
@@ -144,6 +150,12 @@ impl State {
             }
             Read::Scan(scan) => scan,
         };
+        if let View::Tried(transaction, _) = view
+            && LockSpace::Oid.name_of(&span.start).is_some()
+            && self.is_read_by_other(&span, transaction.number)
+        {
+            return Ok(Page { rows: Vec::new(), rest: Some(span) });
+        }
         self.check_fences(&span, known, at)?;
         if let View::Unchanged(_, since) = view
             && self.range(&span).any(|(_, versions)| versions.iter().any(|it| it.0 > since))

@@ -3,6 +3,7 @@
 mod buffer;
 mod commit;
 mod cursor;
+mod definitions;
 mod errors;
 mod filter;
 mod isolation;
@@ -29,6 +30,7 @@ mod transaction;
 
 pub use buffer::{Budget, Command, Mark, row_bytes};
 pub use cursor::{Cursor, Entry, PAGE_ROWS, after_prefix, prefix_span};
+pub use definitions::{DefinitionMark, related_change};
 pub use errors::{concurrent_update, listing_conflict, refusal_error, row_is_locked};
 pub use filter::{RowFilters, encode_filter, encode_summary, is_true_of};
 pub use isolation::Isolation;

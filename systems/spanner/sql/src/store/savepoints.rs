@@ -21,7 +21,7 @@ use spanner_values::Result;
 use super::errors::refusal_error;
 use super::read_log::ReadLog;
 use super::signal::within;
-use super::transaction::{Mode, Snapshot, Transaction};
+use super::transaction::{Mode, Transaction};
 
 /// The time for which a rollback waits for the release. The map goes on after that.
 const RELEASE_PATIENCE: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ pub struct LockMarks {
     floor: usize,
     /// The number of the marks whose reads are only spans.
     compacted: usize,
-    /// The number of the marks before the lock of the catalog.
+    /// The number of the marks before its first change of the catalog.
     catalog: usize,
     /// The guards that follow a mark.
     guards: Vec<Guard>,
@@ -123,6 +123,11 @@ impl Transaction {
         LockMark(self.lock_marks.marks.len())
     }
 
+    /// Returns a mark for a rollback that releases no lock.
+    pub fn last_lock_mark(&self) -> LockMark {
+        LockMark(self.lock_marks.marks.len())
+    }
+
     /// Forgets all marks, because the transaction has no savepoint left.
     pub fn forget_lock_marks(&mut self) {
         self.lock_marks = LockMarks::default();
@@ -174,19 +179,15 @@ impl Transaction {
         }
     }
 
-    /// Keeps a sequence from a restart until the transaction ends. The lock of the catalog does so
-    /// too, unless a rollback releases that.
+    /// Keeps a sequence from a restart until the transaction ends.
     pub async fn take_guard(&mut self, sequence: u32, key: Bytes) -> Result<()> {
-        let mut marks = self.lock_marks.catalog;
-        if self.base.is_none() {
-            // It needs no mark of its own, so a savepoint without a lock yet does not release it.
-            let is_due = std::mem::take(&mut self.lock_marks.is_due);
-            let outcome = self.get_all(std::slice::from_ref(&key), Lock::Shared).await;
-            self.lock_marks.is_due |= is_due;
-            outcome?;
-            marks = self.lock_marks.marks.len();
-            self.guarded.push(sequence);
-        }
+        // It needs no mark of its own, so a savepoint without a lock yet does not release it.
+        let is_due = std::mem::take(&mut self.lock_marks.is_due);
+        let outcome = self.get_all(std::slice::from_ref(&key), Lock::Shared).await;
+        self.lock_marks.is_due |= is_due;
+        outcome?;
+        let marks = self.lock_marks.marks.len();
+        self.guarded.push(sequence);
         let guards = &mut self.lock_marks.guards;
         if marks > 0 && guards.iter().all(|it| it.sequence != sequence) {
             guards.push(Guard { sequence, key, marks });
@@ -236,8 +237,13 @@ impl Transaction {
         Ok(values?.remove(0))
     }
 
-    /// Notes that the transaction has just locked the catalog.
-    pub(super) fn note_catalog_lock(&mut self) {
+    /// Makes all locks so far stay until the transaction ends.
+    pub(super) fn keep_all_locks(&mut self) {
+        self.lock_marks.keep_all();
+    }
+
+    /// Notes that the transaction has just taken the locks for its first change of the catalog.
+    pub(super) fn note_first_change(&mut self) {
         let own = &mut self.lock_marks;
         own.catalog = own.marks.len();
         // An error, or a rollback that keeps the catalog, releases only the later locks.
@@ -334,13 +340,16 @@ impl Transaction {
         Some(Request::Unlock(self.id, since.number))
     }
 
-    /// Returns to the committed catalog, before its lock is released.
+    /// Returns to the committed catalog, before the locks of its changes are released.
     fn unlock_catalog(&mut self) {
         let catalog = self.base.take().expect("Its lock has a place among the marks.");
         assert!(catalog.header == self.snapshot.catalog.header, "The rollback has come first.");
         self.lock_marks.catalog = 0;
-        self.lock_marks.guards.retain(|it| catalog.relations.contains_key(&it.sequence));
-        self.snapshot = Snapshot { catalog, known: Timestamp(0) };
+        self.snapshot.catalog = catalog;
+        self.turn = None;
+        if std::mem::take(&mut self.has_catalog_lock) {
+            self.snapshot.known = Timestamp(0);
+        }
     }
 
     /// Notes that the guards after this many marks are about to be released.
@@ -353,7 +362,7 @@ impl Transaction {
     /// After a failure it keeps the earlier time, which can only cause a needless conflict.
     async fn renew_known_time(&mut self, first_released: usize) {
         let header = self.snapshot.catalog.header;
-        if self.base.is_none()
+        if !self.has_catalog_lock
             && self.refresh(Timestamp::default()).await.is_ok()
             && self.snapshot.catalog.header == header
         {
@@ -362,7 +371,7 @@ impl Transaction {
         }
         if let Some(listing) = &mut self.listing
             && listing.time == Timestamp(u64::MAX)
-            && self.base.is_none()
+            && !self.has_catalog_lock
         {
             listing.time = self.snapshot.known;
         }

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Lock, PATIENT, Read, Refusal, Scan, Timestamp, View};
-use spanner_values::{Result, error};
+use spanner_keys::{PATIENT, Read, Refusal, Scan, Timestamp, View};
+use spanner_values::Result;
 
 use super::buffer::Buffer;
 use super::errors::refusal_error;
@@ -31,7 +31,7 @@ use super::signal::Signal;
 use super::skipping::SkippingReads;
 use super::{PAGE_ROWS, Store, prefix_span};
 use crate::Task;
-use crate::catalog::{self, Catalog, HEADER_KEY, Header, Relation};
+use crate::catalog::{self, Catalog, CatalogLocks, HEADER_KEY, Header, Relation};
 
 /// A catalog, and a time up to which it has every change.
 #[derive(Clone, Default)]
@@ -86,8 +86,16 @@ pub struct Transaction {
     /// Whether a portal was suspended, which needs its time and its tables in later statements.
     pub has_cursor: bool,
     pub snapshot: Snapshot,
-    /// The committed catalog, once the transaction has locked it in order to change it.
+    /// The committed catalog on which its changes stand, once it has run a definition.
     pub base: Option<Arc<Catalog>>,
+    /// The parts of the catalog in which no other transaction may change that base.
+    pub catalog_locks: Arc<CatalogLocks>,
+    /// Whether it has locked the header, so that its base stays the latest catalog.
+    pub has_catalog_lock: bool,
+    /// The helper that keeps older transactions from that header, so that none wounds this one.
+    pub(super) turn: Option<Box<Transaction>>,
+    /// Whether a definition is running. That sees one catalog, and fails at a later fence.
+    pub is_defining: bool,
     pub used: Vec<Relation>,
     /// What its system tables show, once it has read one, if it locks its reads or may do so.
     pub listing: Option<Listing>,
@@ -138,6 +146,10 @@ impl Transaction {
             has_cursor: false,
             snapshot: database.snapshot(),
             base: None,
+            catalog_locks: Arc::default(),
+            has_catalog_lock: false,
+            turn: None,
+            is_defining: false,
             used: Vec::new(),
             listing: None,
             restarts: Vec::new(),
@@ -174,6 +186,9 @@ impl Transaction {
         if self.base.take().is_some() {
             self.snapshot = self.database.snapshot();
         }
+        self.catalog_locks = Arc::default();
+        self.has_catalog_lock = false;
+        self.turn = None;
         self.restarts.clear();
         self.guarded.clear();
         self.released_guards.clear();
@@ -185,14 +200,19 @@ impl Transaction {
     }
 
     pub fn note_use(&mut self, relation: &Relation) {
-        if self.base.is_none() && !self.used.iter().any(|it| it.oid() == relation.oid()) {
+        let oid = relation.oid();
+        let own = &self.snapshot.catalog.relations;
+        let is_locked = self.has_catalog_lock
+            || self.base.as_ref().is_some_and(|base| base.relations.get(&oid) != own.get(&oid));
+        if !is_locked && !self.used.iter().any(|it| it.oid() == oid) {
             self.used.push(relation.clone());
         }
     }
 
     /// Moves to the node's catalog, if the transaction may.
     pub fn catch_up(&mut self) -> Result<()> {
-        let is_fixed = self.base.is_some() || matches!(self.mode, Mode::At(_));
+        let is_fixed =
+            self.has_catalog_lock || self.is_defining || matches!(self.mode, Mode::At(_));
         if is_fixed { Ok(()) } else { self.adopt(self.database.snapshot()) }
     }
 
@@ -246,7 +266,9 @@ impl Transaction {
 
     /// Reads the current catalog, with every change up to a time.
     pub async fn refresh(&mut self, at_least: Timestamp) -> Result<()> {
-        if self.base.is_some() {
+        if self.is_defining && self.snapshot.known < at_least {
+            return Err(refusal_error(Refusal::Fenced(at_least)));
+        } else if self.has_catalog_lock || self.is_defining {
             return Ok(());
         }
         let view = if let Mode::At(time) = self.mode { View::At(time) } else { View::Strong };
@@ -262,45 +284,6 @@ impl Transaction {
         self.adopt(fresh)
     }
 
-    /// Waits for other changes of the catalog, and moves to their result. That stays current, so
-    /// [`Self::lock_catalog`] finds the same.
-    pub async fn reserve_catalog(&mut self) -> Result<()> {
-        if self.base.is_none() {
-            self.mark_before_explicit_lock().await?;
-            self.load(View::Locked(self.id, Lock::Exclusive)).await?;
-        }
-        self.refresh(Timestamp::default()).await
-    }
-
-    /// Fails if a committed catalog is later than the one that it has locked, so the lock is lost.
-    pub fn check_catalog_lock(&mut self, committed: &Catalog) -> Result<()> {
-        if self.base.as_ref().is_none_or(|base| base.header.version >= committed.header.version) {
-            return Ok(());
-        }
-        self.give_up();
-        self.check_alive()
-    }
-
-    /// Locks the catalog. No fence can follow, so the transaction knows them all.
-    pub async fn lock_catalog(&mut self) -> Result<()> {
-        if self.base.is_none() {
-            self.mark_before_explicit_lock().await?;
-            let catalog = self.load(View::Locked(self.id, Lock::Exclusive)).await?.catalog;
-            if catalog.header == Header::default() {
-                self.check_no_restore().await?;
-            }
-            let locked = Snapshot { catalog: catalog.clone(), known: Timestamp(u64::MAX) };
-            if let Err(conflict) = self.adopt(locked) {
-                // The node learns of the change, so that the statement is not retried in vain.
-                self.refresh(Timestamp::default()).await?;
-                return Err(conflict);
-            }
-            self.base = Some(catalog);
-            self.note_catalog_lock();
-        }
-        Ok(())
-    }
-
     /// Waits, or with a zero time lets other sessions run. It fails if the statement is cancelled.
     pub async fn pause(&self, time: Duration) -> Result<()> {
         self.race(self.database.map.sleep(time)).await
@@ -309,17 +292,6 @@ impl Transaction {
     /// Waits for a task, unless the statement is cancelled or times out first.
     pub async fn race<T>(&self, task: Task<'_, T>) -> Result<T> {
         self.signal.race(&*self.database.map, self.deadline, task).await
-    }
-
-    /// Fails if a restore has not ended. A new table would inherit the rows that it has loaded.
-    async fn check_no_restore(&mut self) -> Result<()> {
-        let read = vec![Read::Get(Bytes::from_static(crate::RESTORE_KEY))];
-        let read = self.call_read(View::Locked(self.id, Lock::Shared), Timestamp(u64::MAX), read);
-        if read.await?.map_err(refusal_error)?.1.iter().any(|page| !page.rows.is_empty()) {
-            let error = error!(PREREQUISITE, "a restore into this cluster has not ended");
-            return Err(error.with_hint("Wait for it, or run it again if it was interrupted."));
-        }
-        Ok(())
     }
 
     /// Renews the lease of a temporary schema.
@@ -355,7 +327,7 @@ impl Transaction {
         let entry = pages.first().and_then(|page| page.rows.first());
         let header: Header = entry.map_or(Ok(Header::default()), |it| catalog::decode(&it.1))?;
         let known = if let View::At(time) = view { time } else { at.unwrap_or_default() };
-        let copies = [self.snapshot.catalog.clone(), self.database.snapshot().catalog];
+        let copies = [self.committed_catalog().clone(), self.database.snapshot().catalog];
         if let Some(catalog) = copies.into_iter().find(|copy| copy.header == header) {
             return Ok(Snapshot { catalog, known });
         }
@@ -372,9 +344,17 @@ impl Transaction {
         Ok(Snapshot { catalog: Arc::new(Catalog::decode(&entries)?), known })
     }
 
-    fn adopt(&mut self, fresh: Snapshot) -> Result<()> {
-        assert!(self.base.is_none(), "No catalog replaces the changes of a transaction.");
-        if Arc::ptr_eq(&fresh.catalog, &self.snapshot.catalog) {
+    /// Moves to a committed catalog, and takes its own changes along.
+    pub(super) fn adopt(&mut self, mut fresh: Snapshot) -> Result<()> {
+        assert!(!self.has_catalog_lock && !self.is_defining, "Its catalog may move.");
+        if let Some(base) = &self.base {
+            if fresh.catalog.header.version < base.header.version {
+                return Ok(());
+            } else if fresh.catalog.header == base.header {
+                fresh.catalog = base.clone();
+            }
+        }
+        if Arc::ptr_eq(&fresh.catalog, self.committed_catalog()) {
             self.snapshot.known = self.snapshot.known.max(fresh.known);
             self.extend_listing();
             return Ok(());
@@ -384,11 +364,15 @@ impl Transaction {
             let reason = format!("the definition of \"{}\" has changed", changed.identity().0);
             return Err(refusal_error(Refusal::Aborted(reason)));
         }
+        let own = self.base.as_ref().map(|base| self.rebase(base, &fresh.catalog)).transpose()?;
         if let Some(listing) = &mut self.listing
             && listing.catalog.relations == fresh.catalog.relations
             && listing.catalog.objects == fresh.catalog.objects
         {
             listing.catalog = fresh.catalog.clone();
+        }
+        if let Some(own) = own {
+            self.base = Some(std::mem::replace(&mut fresh.catalog, own));
         }
         self.snapshot = fresh;
         self.extend_listing();
@@ -401,8 +385,9 @@ impl Transaction {
         if self.mode != Mode::Locking || self.has_unlocked_reads() {
             return;
         }
+        let header = self.committed_catalog().header;
         if let Some(listing) = &mut self.listing
-            && listing.catalog.header == self.snapshot.catalog.header
+            && listing.catalog.header == header
             && !is_locked
         {
             listing.time = self.snapshot.known;

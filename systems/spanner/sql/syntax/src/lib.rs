@@ -31,6 +31,7 @@ mod table_parts;
 mod triggers;
 mod types;
 mod window;
+mod words;
 
 pub use databases::without_database;
 pub use lexer::{Template, mask_constants, normalize_statements, template};
@@ -41,3 +42,4 @@ pub use parser::{
 };
 pub use procedural::{Heading, Returned, condition_state, parse_procedural, parse_sql_body};
 pub use types::is_built_in_type;
+pub use words::possible_names;

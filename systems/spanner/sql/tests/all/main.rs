@@ -5,6 +5,7 @@ mod backends;
 mod backfill;
 mod catalogs;
 mod client;
+mod concurrent_definitions;
 mod definitions;
 mod isolation;
 mod large_transactions;

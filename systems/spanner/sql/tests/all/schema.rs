@@ -21,13 +21,13 @@ const TRANSCRIPTS: [&str; 5] = [
 ];
 
 /// Returns a new node, whose transactions have numbers that no other has.
-fn other_node(map: &Arc<TestMap>, number: usize) -> Database {
+pub fn other_node(map: &Arc<TestMap>, number: usize) -> Database {
     let database = Database::new(map.clone(), Limits::default());
     (0..number * 10_000).for_each(|_| _ = database.begin());
     database
 }
 
-fn log_in(node: &Database, user: &str, database: &str) -> Result<Session, &'static str> {
+pub fn log_in(node: &Database, user: &str, database: &str) -> Result<Session, &'static str> {
     let parameters = [("user".into(), user.into()), ("database".into(), database.into())];
     wait(node.accounts(database)).and_then(|it| it.connect(&parameters)).map_err(|it| it.code)
 }

@@ -111,11 +111,26 @@ fn a_failed_statement_takes_back_no_value_of_a_new_sequence() {
 #[test]
 fn a_change_of_the_schema_that_has_lost_its_lock_sees_no_later_sequence() {
     for rival in ["drop table n", "truncate n restart identity"] {
-        let (_, mut a, mut b) = two_nodes();
+        let (map, mut a, mut b) = two_nodes();
+        // A definition then locks the whole catalog.
+        map.has_release_4.store(true, std::sync::atomic::Ordering::SeqCst);
         run(&mut a, &format!("create table n (id serial); {INSERT}"));
         run(&mut b, "begin; create table own ()");
         run(&mut a, rival);
         assert_eq!(run(&mut b, INSERT), "ERROR:  40001", "{rival}");
+    }
+}
+
+#[test]
+fn a_transaction_with_a_definition_sees_a_later_restart_or_drop() {
+    for (rival, expected) in
+        [("drop table n", "ERROR:  42P01"), ("truncate n restart identity", "1\nINSERT 0 1")]
+    {
+        let (_, mut a, mut b) = two_nodes();
+        run(&mut a, &format!("create table n (id serial); {INSERT}"));
+        run(&mut b, "begin; create table own ()");
+        run(&mut a, rival);
+        assert_eq!(run(&mut b, INSERT), expected);
     }
 }
 

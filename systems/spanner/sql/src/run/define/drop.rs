@@ -19,7 +19,11 @@ impl Context {
         is_optional: bool,
         cascades: bool,
     ) -> Result<()> {
-        if kind != ObjectKind::Schema {
+        let visible = self.namespace();
+        let is_permanent = |name| {
+            visible.find(name).is_ok_and(|(it, _)| !visible.catalog.is_temporary(it.properties()))
+        };
+        if kind != ObjectKind::Schema && (!is_relation(kind) || names.iter().any(is_permanent)) {
             self.drop_abandoned_schemas().await?;
         }
         let before = self.namespace().stored();

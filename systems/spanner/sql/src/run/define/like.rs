@@ -22,6 +22,7 @@ impl Context {
         }
         names.check_relation(names.scope.role, source, &[privilege::SELECT])?;
         self.transaction.check_listed(own)?;
+        self.transaction.note_use(source);
         for (place, old) in source.columns().iter().enumerate().filter(|it| !it.1.is_dropped) {
             check_storable(old.ty())?;
             let mut column = Column { identity: None, ..old.clone() };

@@ -14,6 +14,7 @@ mod index;
 mod inheritance;
 mod inlined;
 mod like;
+mod locking;
 mod materialized;
 mod methods;
 mod objects;
@@ -59,34 +60,7 @@ impl Context {
         match statement {
             Statement::Define(tag, definition) => {
                 self.vacate_database(definition).await?;
-                self.transaction.lock_catalog().await?;
-                let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
-                self.edit().header.version = version + 1;
-                self.check_session()?;
-                self.ask_for_old_nodes().await?;
-                if let Some(feature) = feature_of_release_5(definition) {
-                    self.transaction.require_release_5(feature).await?;
-                }
-                let before = self.before_alteration(definition);
-                let catalog = self.catalog();
-                let mark = self.transaction.buffer.mark();
-                let count = match self.transaction.outdated_listing() {
-                    Some(_) => Box::pin(self.define_as_listed(definition)).await?,
-                    None => self.define(definition).await?,
-                };
-                if let Some(before) = before {
-                    self.respell_routine_uses(&before)?;
-                }
-                if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
-                    let feature = "a foreign key between char(n) and another type";
-                    self.transaction.require_release_5(feature).await?;
-                }
-                self.grant_defaults(&catalog);
-                self.inherit_triggers()?;
-                self.check_temporary_references()?;
-                self.check_tables_in_use(&catalog, mark)?;
-                self.check_inlined_routines(&catalog).await?;
-                self.check_new_collations().await?;
+                let count = Box::pin(self.define_with_locks(definition)).await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
             Statement::Split(name, query) => {
@@ -100,6 +74,36 @@ impl Context {
             Statement::Maintain(tag, names) => self.maintain(tag, names).await,
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
+    }
+
+    /// Makes a change with all that follows from it. Returns the number of rows, if it has a query.
+    async fn define_checked(&mut self, definition: &Definition) -> Result<Option<usize>> {
+        self.check_session()?;
+        self.ask_for_old_nodes().await?;
+        if let Some(feature) = feature_of_release_5(definition) {
+            self.transaction.require_release_5(feature).await?;
+        }
+        let before = self.before_alteration(definition);
+        let catalog = self.catalog();
+        let mark = self.transaction.buffer.mark();
+        let count = match self.transaction.outdated_listing() {
+            Some(_) => Box::pin(self.define_as_listed(definition)).await?,
+            None => Box::pin(self.define(definition)).await?,
+        };
+        if let Some(before) = before {
+            self.respell_routine_uses(&before)?;
+        }
+        if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
+            let feature = "a foreign key between char(n) and another type";
+            self.transaction.require_release_5(feature).await?;
+        }
+        self.grant_defaults(&catalog);
+        self.inherit_triggers()?;
+        self.check_temporary_references()?;
+        self.check_tables_in_use(&catalog, mark)?;
+        self.check_inlined_routines(&catalog).await?;
+        self.check_new_collations().await?;
+        Ok(count)
     }
 
     /// Makes a change whose outcome must also be right under outdated system tables.
@@ -293,7 +297,7 @@ impl Context {
 
     /// Plans a query inside another statement, and returns its rows.
     async fn rows_of(&mut self, bind: impl FnOnce(&mut Binder) -> Result<Query>) -> Result<Spool> {
-        let (work, frame) = self.bind(|binder| {
+        let (work, frame, relations) = self.bind(|binder| {
             let query = bind(binder)?;
             if binder.variables.as_ref().is_some_and(|it| !it.table_slots.is_empty()) {
                 fail!(UNSUPPORTED, "a transition table cannot be used in a definition");
@@ -310,9 +314,10 @@ impl Context {
             let mut frame =
                 Frame::new(&self.transaction.database, subqueries, binder.footprint.slots, values);
             frame.is_row_by_row = binder.is_row_by_row();
-            Ok((work, frame))
+            Ok((work, frame, binder.footprint.relations.clone()))
         })?;
         let Work::Query(plan) = work else { unreachable!("A query stays one.") };
+        relations.iter().for_each(|it| self.transaction.note_use(it));
         self.variables = None;
         self.frame = frame;
         let command = self.transaction.buffer.begin_command()?;
@@ -357,7 +362,7 @@ impl SessionState {
     }
 
     fn edit(&mut self) -> &mut Catalog {
-        assert!(self.transaction.base.is_some(), "Only its locker changes the catalog.");
+        assert!(self.transaction.base.is_some(), "Only a definition changes the catalog.");
         Arc::make_mut(&mut self.transaction.snapshot.catalog)
     }
 

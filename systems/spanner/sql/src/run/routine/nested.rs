@@ -223,6 +223,7 @@ impl Context {
         let transaction = &mut self.transaction;
         match &plan {
             Ok(plan) if plan.footprint.has_system_table => {
+                transaction.lock_catalog_for_listing().await?;
                 Box::pin(transaction.refresh(Timestamp::default())).await?
             }
             Ok(plan) if plan.footprint.reads_catalog => Box::pin(transaction.revalidate()).await?,
