@@ -14,6 +14,7 @@ mod derivation;
 mod format;
 pub mod layout;
 mod locks;
+mod missing;
 mod namespace;
 mod object;
 mod partition;

@@ -7,7 +7,7 @@ use spanner_values::{Result, TermClass, Type, error, fail};
 
 use super::TypeOid;
 use super::format::is_default;
-use super::partition::{Partition, Partitioning};
+use super::partition::{Datum, Partition, Partitioning};
 use super::rights::{Properties, Securable};
 
 /// PostgreSQL's first OID for the objects of users.
@@ -104,6 +104,9 @@ pub struct Column {
     pub collation: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub comment: Option<String>,
+    /// Its value in the stored rows that end before it, unless that is NULL.
+    #[serde(skip_serializing_if = "is_default")]
+    pub missing: Option<Datum>,
 }
 
 /// An index. A primary key has the number 0 and holds the rows, unless it is deferrable.

@@ -7,7 +7,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use spanner_values::stored::decode_row;
 use spanner_values::{Expr, Result, Row, Type, Value};
 
 use super::{IndexRule, Rules};
@@ -97,13 +96,14 @@ impl Family {
         is_needed: impl Fn(usize) -> bool,
         row: &mut [Value],
     ) -> Result<()> {
-        let Some(Layout { in_root, .. }) = &self.members[self.place_of(key)].layout else {
-            return decode_row(value, is_needed, row);
+        let Member { table, layout, .. } = &self.members[self.place_of(key)];
+        let Some(Layout { in_root, .. }) = layout else {
+            return table.decode(value, is_needed, row);
         };
         let place = |own: usize| in_root[own].filter(|it| *it < row.len() && is_needed(*it));
         let places = Vec::from_iter((0..in_root.len()).map(place));
         let mut own = vec![Value::Null; places.len()];
-        decode_row(value, |column| places[column].is_some(), &mut own)?;
+        table.decode(value, |column| places[column].is_some(), &mut own)?;
         for (value, place) in own.into_iter().zip(places) {
             if let Some(place) = place {
                 row[place] = value;

@@ -192,7 +192,7 @@ impl<'a> Explanation<'a> {
         };
         for predicate in scan.predicates.iter().filter(|it| **it != barrier()) {
             let is_sent = scan.path.has_replica_filter()
-                && encode_filter([predicate], scan.columns.start, &value_of).is_some();
+                && encode_filter([predicate], &scan.table, scan.columns.start, &value_of).is_some();
             let label = if is_sent { "Replica Filter" } else { "Filter" };
             node.details.push((label, deparser.text(predicate)));
         }

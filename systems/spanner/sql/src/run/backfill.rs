@@ -11,12 +11,12 @@
 
 use bytes::Bytes;
 use spanner_keys::{Lock, Refusal};
-use spanner_values::stored::{decode_row, encode_row};
+use spanner_values::stored::encode_row;
 use spanner_values::{Error, Expr, Result, Row, Value, code};
 
 use super::{Context, SessionState, TablePages, duplicate_error};
 use crate::activity::Progress;
-use crate::catalog::{Table, index_prefix};
+use crate::catalog::{Column, Table, index_prefix};
 use crate::database::IndexBuild;
 use crate::logical::predicates::is_volatile;
 use crate::logical::{IndexRule, Rules};
@@ -35,6 +35,10 @@ pub(super) const LEAST_STAGED_BYTES: usize = 1 << 20;
 
 /// The bytes of writes above which it always is, however large a transaction may be.
 pub(super) const MOST_BUFFERED_BYTES: usize = 512 << 20;
+
+/// The bytes of the largest missing value. It travels with each filter of its column, and takes up
+/// to 4 KiB of its table's definition, which may have 1 MiB.
+const MAX_MISSING_BYTES: usize = 1 << 10;
 
 /// The pages of rows whose index entries are one batch.
 const BATCH_PAGES: usize = 4;
@@ -133,7 +137,7 @@ impl SessionState {
         (row_key, value): &Entry,
     ) -> Result<Vec<(Bytes, Option<Row>)>> {
         let mut row = vec![Value::Null; rules.table.columns.len()];
-        decode_row(value, |column| !rules.table.columns[column].is_dropped, &mut row)?;
+        rules.table.decode(value, |column| !rules.table.columns[column].is_dropped, &mut row)?;
         let index = &rules.indexes[place];
         Ok(match self.index_key(rules, index, &row)? {
             None => {
@@ -231,9 +235,12 @@ impl SessionState {
         marker: &Bytes,
     ) -> Result<()> {
         let tried = Access::Tried(Lock::Exclusive);
-        let committed = self.transaction.committed_catalog().table(table.oid);
+        // The batches stay after a rollback, so they write the missing values of this definition.
+        let Ok(committed) = self.transaction.committed_catalog().table(table.oid).cloned() else {
+            return Ok(());
+        };
         // A later column could not tell these values from its own.
-        if !committed.is_ok_and(|it| it.columns.len() == position) {
+        if committed.columns.len() != position {
             return Ok(());
         }
         let session = self.transaction.signal.session;
@@ -249,7 +256,7 @@ impl SessionState {
             let keys = Vec::from_iter(page.into_iter().map(|(key, _)| key));
             for (key, outcome) in keys.iter().zip(batch.lock_all(&keys, tried).await?) {
                 if let Locked::Found(Some(row)) = outcome
-                    && let Some(row) = with_value(&row, position, value)?
+                    && let Some(row) = with_value(&committed, &row, position, value)?
                 {
                     batch.buffer.write(key.clone(), Some(row), false)?;
                 }
@@ -306,6 +313,32 @@ impl SessionState {
 }
 
 impl Context {
+    /// Returns the value of a new column in all rows, if it may be the column's missing value.
+    pub async fn missing_value(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        default: &Expr,
+    ) -> Result<Option<Value>> {
+        let marker = column_marker(table);
+        if !is_uniform(column, default)
+            || table.is_partitioned()
+            || !self.transaction.has_release_5().await?
+            // The rows may not end before the column. A lock would keep the batches from them.
+            || self.transaction.get_all(std::slice::from_ref(&marker), Access::Latest).await? != [None]
+        {
+            return Ok(None);
+        }
+        let value = self.evaluate(std::slice::from_ref(default), &[]).await?.remove(0);
+        if value.is_null() && column.is_not_null
+            || encode_row(std::slice::from_ref(&value)).len() > MAX_MISSING_BYTES
+            || self.transaction.lock_unseen(&marker).await?.is_some()
+        {
+            return Ok(None);
+        }
+        Ok(Some(value))
+    }
+
     /// Gives all rows their value of a new column in place, if the table needs and allows that.
     /// Returns whether it has. `default` is `None` for a column that needs no rewrite: its rows may
     /// still have the values of a definition that has failed.
@@ -315,14 +348,12 @@ impl Context {
         position: usize,
         default: Option<&Expr>,
     ) -> Result<bool> {
-        let marker = Bytes::copy_from_slice(&table.oid.to_be_bytes());
+        let marker = column_marker(table);
         let markers = [marker.clone()];
         let column = &table.columns[position];
         let mut value = Value::Null;
         if let Some(expr) = default {
-            let is_uniform = !is_volatile(expr) && expr.columns().is_empty();
-            let is_plain = column.domain.is_none() && !column.is_generated;
-            if !is_uniform || !is_plain || !self.is_large(table).await? {
+            if !is_uniform(column, expr) || !self.is_large(table).await? {
                 return Ok(false);
             }
             value = self.evaluate(std::slice::from_ref(expr), &[]).await?.remove(0);
@@ -344,7 +375,7 @@ impl Context {
             let page = page.await?.remove(0);
             self.tick(page.len()).await?;
             for (key, row) in page {
-                if let Some(row) = with_value(&row, position, &value)? {
+                if let Some(row) = with_value(table, &row, position, &value)? {
                     self.transaction.buffer.write(key, Some(row), false)?;
                     self.relieve_buffer().await?;
                 }
@@ -360,14 +391,29 @@ pub fn index_bytes(index: &IndexRule, rows: &[Entry]) -> usize {
     rows.iter().map(|(key, row)| entries(row) * (WRITE_BYTES + 3 * key.len())).sum()
 }
 
+/// Returns whether a default gives all rows one value, which no constraint of a domain tests.
+fn is_uniform(column: &Column, default: &Expr) -> bool {
+    let is_plain = column.domain.is_none() && !column.is_generated;
+    is_plain && !is_volatile(default) && default.columns().is_empty()
+}
+
+fn column_marker(table: &Table) -> Bytes {
+    Bytes::copy_from_slice(&table.oid.to_be_bytes())
+}
+
 fn rows_of(table: &Table) -> Cursor {
     Cursor::scan(prefix_span(&index_prefix(table.oid, 0)), false, None)
 }
 
 /// Returns a stored row that ends with a value at a position, unless it has that value already.
-fn with_value(stored: &[u8], position: usize, value: &Value) -> Result<Option<Bytes>> {
+fn with_value(
+    table: &Table,
+    stored: &[u8],
+    position: usize,
+    value: &Value,
+) -> Result<Option<Bytes>> {
     let mut row: Row = vec![Value::Null; position + 1];
-    decode_row(stored, |_| true, &mut row)?;
+    table.decode(stored, |_| true, &mut row)?;
     if row[position].is_identical(value) {
         return Ok(None);
     }

@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
 use spanner_keys::Lock;
-use spanner_values::stored::decode_row;
 use spanner_values::{Expr, Result, Row, Type, Value, fail};
 
 use super::Context;
@@ -150,7 +149,8 @@ impl Context {
         }
         let (key, value) = pages[0].remove(0);
         let mut stored = vec![Value::Null; excluded.len()];
-        decode_row(&value, |_| true, &mut stored)?;
+        let table = writer.member(place).map_or(&writer.rules.table, |it| &it.table);
+        table.decode(&value, |_| true, &mut stored)?;
         let old = writer.root_row(place, &stored).into_owned();
         // PostgreSQL tests WHERE first, which shows a hidden row to that condition.
         self.check_row(&conflict.checks.before_update, &old).await?;

@@ -4,7 +4,6 @@
 //! and would otherwise miss the processor's cache at every entry.
 
 use bytes::{Bytes, BytesMut};
-use spanner_values::stored::decode_row;
 use spanner_values::{Result, Value};
 
 use super::SessionState;
@@ -121,7 +120,7 @@ impl SessionState {
         for (row_key, value) in rows {
             self.tick(1).await?;
             row.fill(Value::Null);
-            decode_row(value, |column| is_needed[column], &mut row)?;
+            rules.table.decode(value, |column| is_needed[column], &mut row)?;
             if let Some((key, is_unique)) = self.index_key(rules, index, &row)? {
                 let suffix = if is_unique { &[] } else { &row_key[INDEX_PREFIX_BYTES..] };
                 places.push(Place::append([&key, suffix], row_key, &mut bytes));

@@ -7,7 +7,6 @@
 use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_syntax::ast::{LockStrength, LockWait, Name, TableLock};
-use spanner_values::stored::decode_row;
 use spanner_values::{Error, Result, Row, Value, fail};
 
 use super::{Context, Operator};
@@ -236,7 +235,7 @@ impl Context {
                     own.fill(Value::Null);
                     match &table.family {
                         Some(it) => it.decode((&key, &value), |column| table.used[column], own)?,
-                        None => decode_row(&value, |column| table.used[column], own)?,
+                        None => table.table.decode(&value, |column| table.used[column], own)?,
                     }
                     let is_same = latest.iter().zip(&row).all(|(new, old)| new.is_identical(old));
                     if locking.captured.iter().any(|it| !latest[*it].is_identical(&row[*it])) {

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_keys::Lock;
-use spanner_values::stored::decode_row;
 use spanner_values::{Result, Row, Value, error};
 
 use super::spill::KeySet;
@@ -134,7 +133,7 @@ impl Context {
         let mut latest = vec![Value::Null; width];
         match (&value, &writer.family) {
             (Some(value), Some(family)) => family.decode((key, value), |_| true, &mut latest)?,
-            (Some(value), None) => decode_row(value, |_| true, &mut latest)?,
+            (Some(value), None) => writer.rules.table.decode(value, |_| true, &mut latest)?,
             (None, _) => {}
         }
         if value.is_some() && latest.iter().zip(&*row).all(|(new, old)| new.is_identical(old)) {

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use bytes::Bytes;
 use spanner_keys::Span;
 use spanner_syntax::ast::{LockStrength, LockWait};
-use spanner_values::stored::{ABSENT, decode_over_row, encode_key};
+use spanner_values::stored::{ABSENT, encode_key};
 use spanner_values::{Comparison, Error, Expr, Result, Row, Value, error, like_prefix};
 
 use super::last_reads::Read;
 use super::rows::is_row_key;
 use super::{Context, Operator, null_row};
-use crate::catalog::index_prefix;
+use crate::catalog::{Table, index_prefix};
 use crate::plan::{Bound, KeyValue, Partitions, Path, Scan};
 use crate::store::{
     Access, Cursor, Entry, Mode, PAGE_ROWS, ReadAhead, after_prefix, encode_filter, is_summary,
@@ -148,7 +148,7 @@ impl ScanState {
         if !scan.path.has_replica_filter() || scan.partitions.is_some() {
             return;
         }
-        let filter = context.replica_filter(scan, Some(predicate));
+        let filter = context.replica_filter(scan, &scan.table, Some(predicate));
         for cursor in self.cursors.iter_mut().take(PAGE_ROWS) {
             if let Cursor::Scan(read) = cursor {
                 read.filter = filter.clone();
@@ -277,7 +277,7 @@ impl Context {
                     own.fill(Value::Null);
                     it.family.decode((key, value), |column| used[column], own)?;
                 }
-                None => decode_over_row(value, |column| used[column], own)?,
+                None => scan.table.decode(value, |column| used[column], own)?,
             }
             if tests_key {
                 row[last] = Value::Bytes(key[..].into());
@@ -306,7 +306,7 @@ impl Context {
             );
             return Err(error.with_hint("Use the REFRESH MATERIALIZED VIEW command."));
         }
-        self.table_cursors(scan, (scan.table.oid, path), row, true).await
+        self.table_cursors(scan, (&scan.table, path), row, true).await
     }
 
     async fn partition_cursors(
@@ -319,7 +319,7 @@ impl Context {
         let mut cursors = Vec::new();
         for place in self.needed_partitions(partitions, row).await? {
             let member = &partitions.family.members[place];
-            let read = (member.table.oid, &partitions.paths[place]);
+            let read = (&*member.table, &partitions.paths[place]);
             cursors.extend(self.table_cursors(scan, read, row, member.has_layout_of_root()).await?);
         }
         Ok(cursors)
@@ -329,20 +329,21 @@ impl Context {
     async fn table_cursors(
         &mut self,
         scan: &Scan,
-        (table, mut path): (u32, &Path),
+        (table, mut path): (&Table, &Path),
         row: &[Value],
         has_scan_layout: bool,
     ) -> Result<Vec<Cursor>> {
         if let Some(search) = &path.search {
-            match Box::pin(self.inverted_cursors(scan, (table, search), row)).await? {
+            match Box::pin(self.inverted_cursors(scan, (table.oid, search), row)).await? {
                 Some(cursors) => return Ok(cursors),
                 None => path = &search.fallback,
             }
         }
         if path.index.as_ref().is_some_and(|it| it.is_of_addresses()) {
-            return Box::pin(self.address_cursors(table, path, row)).await;
+            return Box::pin(self.address_cursors(table.oid, path, row)).await;
         }
-        let mut prefixes = vec![index_prefix(table, path.index.as_ref().map_or(0, |it| it.number))];
+        let mut prefixes =
+            vec![index_prefix(table.oid, path.index.as_ref().map_or(0, |it| it.number))];
         for wanted in &path.equal {
             let values = match self.key_values(wanted, row).await {
                 Err(error) if is_data_error(&error) && self.is_ruled_out(scan) => Vec::new(),
@@ -364,7 +365,7 @@ impl Context {
             bounds.push((*bound, self.evaluate(std::slice::from_ref(expr), row).await?.remove(0)));
         }
         let is_filtered = has_scan_layout && !path.is_secondary();
-        let filter = if is_filtered { self.replica_filter(scan, None) } else { None };
+        let filter = if is_filtered { self.replica_filter(scan, table, None) } else { None };
         let cursor =
             |it: &Vec<u8>| Cursor::scan(span(it, &bounds), path.is_reversed, filter.clone());
         Ok(prefixes.iter().map(cursor).collect())
@@ -400,9 +401,15 @@ impl Context {
         if expr.columns().is_empty() { self.attempt(expr, &[], &[]).ok() } else { None }
     }
 
-    pub(super) fn replica_filter(&self, scan: &Scan, extra: Option<&Expr>) -> Option<Bytes> {
+    /// Returns the filter for a table that holds rows of a scan.
+    pub(super) fn replica_filter(
+        &self,
+        scan: &Scan,
+        table: &Table,
+        extra: Option<&Expr>,
+    ) -> Option<Bytes> {
         let value_of = |expr: &Expr| self.fixed_value(expr);
-        encode_filter(scan.predicates.iter().chain(extra), scan.columns.start, &value_of)
+        encode_filter(scan.predicates.iter().chain(extra), table, scan.columns.start, &value_of)
     }
 
     /// Advances each cursor by a page, and returns the stored rows as the statement sees them.

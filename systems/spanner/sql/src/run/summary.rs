@@ -50,7 +50,7 @@ impl Summaries {
             }
             Summaries::Asked if !has_few_groups => {
                 *self = Summaries::Off;
-                context.replica_filter(scan, None)
+                context.replica_filter(scan, &scan.table, None)
             }
             _ => return Ok(rows),
         };
@@ -91,6 +91,13 @@ impl Context {
             });
         }
         let value_of = |expr: &Expr| self.fixed_value(expr);
-        encode_summary(&scan.predicates, &grouping.keys, &measures, scan.columns.start, &value_of)
+        encode_summary(
+            &scan.predicates,
+            &grouping.keys,
+            &measures,
+            &scan.table,
+            scan.columns.start,
+            &value_of,
+        )
     }
 }

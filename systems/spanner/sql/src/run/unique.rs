@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use spanner_keys::Lock;
-use spanner_values::stored::{decode_row, encode_key};
+use spanner_values::stored::encode_key;
 use spanner_values::{Result, Row, Value};
 
 use super::{Context, RowChange, SessionState, duplicate_error};
@@ -118,7 +118,7 @@ impl SessionState {
         let mut row = vec![Value::Null; rules.table.columns.len()];
         if let [Some(stored)] = &self.transaction.get_all(&row_keys[..1], Access::Latest).await?[..]
         {
-            decode_row(stored, |_| true, &mut row)?;
+            rules.table.decode(stored, |_| true, &mut row)?;
         }
         Ok(Some(row))
     }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use spanner_keys::{Refusal, Timestamp};
 use spanner_syntax::ast::{Control, Statement};
-use spanner_values::stored::decode_row;
 use spanner_values::{Error, Result, Type, UNIX_EPOCH, Value, code, error, fail, parse_bool};
 
 use super::output::Output;
@@ -178,7 +177,7 @@ impl Session {
         }
         let (mut row, rules) =
             (vec![Value::Null; table.columns.len()], self.context.rules(&table).ok()?);
-        decode_row(&bytes, |_| true, &mut row).ok()?;
+        table.decode(&bytes, |_| true, &mut row).ok()?;
         let index = rules.indexes.iter().find(|it| rest.first() == Some(&it.number))?;
         Some(duplicate_error(&rules, index, &row, &self.context.environment))
     }

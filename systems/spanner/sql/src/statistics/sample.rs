@@ -4,7 +4,6 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
 
 use spanner_keys::{Page, Read, Request, Response, Scan, SessionNumber, Span, Timestamp, View};
-use spanner_values::stored::decode_row;
 use spanner_values::{Result, Value, fail};
 
 use crate::Map;
@@ -60,7 +59,7 @@ pub async fn sample_table(
     while let Some(span) = rest {
         let page = read_page(map, session, span).await?;
         for (key, value) in &page.rows {
-            sample.offer(key, value)?;
+            sample.offer(table, key, value)?;
         }
         rest = page.rest;
         map.sleep(Duration::ZERO).await;
@@ -80,14 +79,14 @@ impl TableStatistics {
 }
 
 impl Sample {
-    fn offer(&mut self, key: &[u8], value: &[u8]) -> Result<()> {
+    fn offer(&mut self, table: &Table, key: &[u8], value: &[u8]) -> Result<()> {
         self.total += 1;
         let zeros = hash(key).trailing_zeros();
         if zeros < self.level {
             return Ok(());
         }
         let mut row = vec![Value::Null; self.width];
-        decode_row(value, |_| true, &mut row)?;
+        table.decode(value, |_| true, &mut row)?;
         let hashes = row.iter().map(|value| (!value.is_null()).then(|| hash(value)));
         self.rows.push((zeros, hashes.collect()));
         if self.rows.len() > MAX_SAMPLE_ROWS || self.rows.len() * self.width > MAX_SAMPLE_VALUES {
@@ -119,7 +118,7 @@ impl Sample {
 
 async fn read_page(map: &dyn Map, session: SessionNumber, span: Span) -> Result<Page> {
     let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
-    // Rows decode without their table's definition, so no fence concerns this read.
+    // Rows decode under any definition of their table, so no fence concerns this read.
     let request = Request::Read {
         view: View::Unlocked(session, None),
         known: Timestamp(u64::MAX),

@@ -16,7 +16,7 @@ use spanner_values::{
 };
 
 use super::summary::{Measure, Summary, kind_of_number, number_of_kind};
-use crate::catalog::{self, FIRST_DATABASE, Namespace};
+use crate::catalog::{self, FIRST_DATABASE, Namespace, Table};
 
 /// The most steps of a filter, which also bounds its depth.
 const MAX_STEPS: usize = 128;
@@ -49,6 +49,8 @@ enum Step {
     /// Ends a program that has left the test, this many keys, and then the filter and the input of
     /// each of these aggregates, which are given by their kinds and the OIDs of their results.
     Summary(u8, Vec<(u8, u32)>),
+    /// Gives a column a value in the rows that end before it. Such steps come first.
+    Missing(u16, Vec<u8>),
 }
 
 /// A decoded filter.
@@ -65,11 +67,14 @@ struct RowFilter {
     row: Row,
     /// The operands that each row changes, with their places.
     computed: Vec<(usize, Expr)>,
+    /// The columns that are not NULL in a row that ends before them, with their values.
+    missing: Vec<(usize, Value)>,
 }
 
 /// Encodes the predicates that a replica can test. The table's columns begin at `offset`.
 pub fn encode_filter<'a>(
     predicates: impl IntoIterator<Item = &'a Expr>,
+    table: &Table,
     offset: usize,
     value_of: &dyn Fn(&Expr) -> Option<Value>,
 ) -> Option<Bytes> {
@@ -82,7 +87,7 @@ pub fn encode_filter<'a>(
             steps.push(Step::And);
         }
     }
-    (!steps.is_empty()).then(|| catalog::encode(&steps))
+    if steps.is_empty() { None } else { finish(steps, table) }
 }
 
 /// Encodes a filter that also summarizes, if a replica can compute all of it.
@@ -90,6 +95,7 @@ pub fn encode_summary(
     predicates: &[Expr],
     keys: &[Expr],
     measures: &[Measure],
+    table: &Table,
     offset: usize,
     value_of: &dyn Fn(&Expr) -> Option<Value>,
 ) -> Option<Bytes> {
@@ -102,7 +108,22 @@ pub fn encode_summary(
     let kind = |it: &Measure| Some((number_of_kind(it.kind, it.result)?, it.result.oid()));
     let kinds = measures.iter().map(kind).collect::<Option<_>>()?;
     steps.push(Step::Summary(keys.len().try_into().ok()?, kinds));
-    if steps.len() > MAX_STEPS { None } else { Some(catalog::encode(&steps)) }
+    finish(steps, table)
+}
+
+/// Encodes the steps after the missing values of their columns, unless those are too many.
+fn finish(steps: Vec<Step>, table: &Table) -> Option<Bytes> {
+    let mut all = Vec::new();
+    for step in &steps {
+        if let Step::Column(column) = *step
+            && let Some(value) = table.missing_value(column.into())
+            && !all.iter().any(|it| matches!(it, Step::Missing(own, _) if *own == column))
+        {
+            all.push(Step::Missing(column, encode_row(std::slice::from_ref(value))));
+        }
+    }
+    all.extend(steps);
+    if all.len() > MAX_STEPS { None } else { Some(catalog::encode(&all)) }
 }
 
 fn encode(
@@ -186,15 +207,16 @@ fn as_comparison_of_dates<'a>(
 fn decode(program: &[u8]) -> Option<RowFilter> {
     let steps = catalog::decode::<Vec<Step>>(program).ok().filter(|it| it.len() <= MAX_STEPS)?;
     let mut stack: Vec<Expr> = Vec::new();
+    let mut missing = Vec::new();
     for step in steps {
         let mut pair = || stack.pop().zip(stack.pop()).map(|(right, left)| [left, right]);
         let comparison = |number: u8| Comparison::ALL.get(usize::from(number)).copied();
         let expr = match step {
-            Step::Constant(bytes) => {
-                let mut row = [Value::Null];
-                decode_row(&bytes, |_| true, &mut row).ok()?;
-                Expr::Constant(std::mem::take(&mut row[0]), Type::Unknown)
+            Step::Missing(column, bytes) => {
+                missing.push((column.into(), decode_constant(&bytes)?));
+                continue;
             }
+            Step::Constant(bytes) => Expr::Constant(decode_constant(&bytes)?, Type::Unknown),
             Step::Column(index) => Expr::Column(index.into()),
             Step::Call(name, types) => {
                 let function = overloads(&name).iter().find(|it| {
@@ -213,11 +235,38 @@ fn decode(program: &[u8]) -> Option<RowFilter> {
             Step::Not => Expr::Not(stack.pop()?.into()),
             Step::IsNull => Expr::IsNull(stack.pop()?.into()),
             Step::Distinct => Expr::Distinct(pair()?.into()),
-            Step::Summary(keys, kinds) => return decode_summary(stack, keys.into(), &kinds),
+            Step::Summary(keys, kinds) => {
+                return Some(RowFilter { missing, ..decode_summary(stack, keys.into(), &kinds)? });
+            }
         };
         stack.push(expr);
     }
-    Some(RowFilter::new(stack.pop()?, &[]))
+    Some(RowFilter { missing, ..RowFilter::new(stack.pop()?, &[]) })
+}
+
+fn decode_constant(bytes: &[u8]) -> Option<Value> {
+    let mut row = [Value::Null];
+    decode_row(bytes, |_| true, &mut row).ok()?;
+    let [value] = row;
+    Some(value)
+}
+
+/// Decodes the column at an offset of a stored row into its place in `row`.
+#[inline]
+fn load(
+    stored: &[u8],
+    offset: usize,
+    column: usize,
+    missing: &[(usize, Value)],
+    row: &mut [Value],
+) -> Option<()> {
+    if offset == stored.len()
+        && let Some((_, value)) = missing.iter().find(|(own, _)| *own == column)
+    {
+        row[column] = value.clone();
+        return Some(());
+    }
+    decode_column(stored, offset, &mut row[column]).ok()
 }
 
 fn decode_summary(stack: Vec<Expr>, keys: usize, kinds: &[(u8, u32)]) -> Option<RowFilter> {
@@ -265,6 +314,7 @@ impl RowFilter {
             offsets: vec![0; is_needed.len()],
             row: vec![Value::Null; is_needed.len()],
             computed: Vec::new(),
+            missing: Vec::new(),
         }
     }
 
@@ -290,7 +340,7 @@ impl RowFilter {
         }
         for (predicate, columns) in &self.predicates {
             for column in columns {
-                decode_column(value, self.offsets[*column], &mut self.row[*column]).ok()?;
+                load(value, self.offsets[*column], *column, &self.missing, &mut self.row)?;
             }
             if !self.holds(predicate)? {
                 return Some(false);
@@ -345,7 +395,7 @@ impl RowFilter {
     #[inline]
     fn absorb(&mut self, value: &[u8]) -> bool {
         for column in &self.summary_columns {
-            if decode_column(value, self.offsets[*column], &mut self.row[*column]).is_err() {
+            if load(value, self.offsets[*column], *column, &self.missing, &mut self.row).is_none() {
                 return false;
             }
         }

@@ -20,7 +20,7 @@ use super::reads::Access;
 use super::signal::within;
 use super::transaction::{Mode, Transaction};
 use crate::CATALOG_END;
-use crate::catalog::index_prefix;
+use crate::catalog::{Table, index_prefix};
 
 /// The time after which a lock that no range confirms counts as lost.
 const CONFIRMATION_PATIENCE: Duration = Duration::from_secs(3);
@@ -186,7 +186,7 @@ impl Transaction {
     /// Locks all rows of a table, and the gaps between them. It costs a scan.
     pub async fn lock_rows(&mut self, table: u32, access: Access) -> Result<()> {
         let never = Expr::Constant(false.into(), Type::Bool);
-        let no_rows = encode_filter(&[never], 0, &|_| Some(false.into()));
+        let no_rows = encode_filter(&[never], &Table::default(), 0, &|_| Some(false.into()));
         let mut cursor = [Cursor::scan(prefix_span(&index_prefix(table, 0)), false, no_rows)];
         self.lock_reads().await?;
         self.lock_marks.ignores_reads = true;

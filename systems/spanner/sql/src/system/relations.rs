@@ -9,7 +9,8 @@ use super::definitions::{index_definition, view_definition};
 use super::privileges::acl;
 use super::types::{HEAP, Storage, column_collation, method_oid, operator_class};
 use super::{Names, Sought, partitions};
-use crate::catalog::{Column, Index, Key, Method, Table, privilege};
+use crate::bind::neutral_environment;
+use crate::catalog::{Column, Datum, Index, Key, Method, Table, privilege};
 
 pub fn classes(names: &Names, sought: &Sought) -> Vec<Row> {
     let with_keys = tables_with_triggers(names);
@@ -73,7 +74,7 @@ pub fn attributes<'a>(names: &Names, classes: impl Iterator<Item = Class<'a>>) -
             columns
                 .iter()
                 .enumerate()
-                .map(|(place, it)| attribute(class.oid, place, it, is_partition)),
+                .map(|(place, it)| attribute(names, class.oid, place, it, is_partition)),
         );
     }
     rows
@@ -167,7 +168,13 @@ pub fn index_property(names: &Names, oid: u32, number: i64, property: &str) -> O
     })
 }
 
-fn attribute(relation: u32, place: usize, column: &Column, is_inherited: bool) -> Row {
+fn attribute(
+    names: &Names,
+    relation: u32,
+    place: usize,
+    column: &Column,
+    is_inherited: bool,
+) -> Row {
     let ty = column.ty();
     let storage = Storage::of(ty);
     let name = if column.is_dropped {
@@ -175,6 +182,10 @@ fn attribute(relation: u32, place: usize, column: &Column, is_inherited: bool) -
     } else {
         Value::from(&column.name)
     };
+    let missing = column.missing.as_ref().map(|Datum(value)| {
+        let text = ty.output(value, &neutral_environment(names.clone()));
+        Value::from(vec![Value::from(text)])
+    });
     row![
         relation,
         name,
@@ -188,12 +199,14 @@ fn attribute(relation: u32, place: usize, column: &Column, is_inherited: bool) -
         storage.strategy,
         column.is_not_null && !column.is_dropped,
         default(column).is_some(),
+        missing.is_some(),
         String::from_iter(column.identity),
         if column.is_generated { "s" } else { "" },
         column.is_dropped,
         !is_inherited,
         i32::from(is_inherited),
         column_collation(column),
+        missing.unwrap_or_default(),
     ]
 }
 

@@ -1,5 +1,6 @@
 //! Definitions that fill a table's index or column: at once, or in batches if the table is large.
 
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 
 use spanner_sql::{Database, Limits, Session, Sizes};
@@ -16,7 +17,7 @@ fn two_sessions() -> (Session, Session) {
     (connect(&database), connect(&database))
 }
 
-fn large_database(map: &Arc<TestMap>) -> Database {
+pub fn large_database(map: &Arc<TestMap>) -> Database {
     let mut sizes = Sizes::default();
     sizes.page_rows = 10;
     sizes.staged_bytes = Some(20_000);
@@ -77,7 +78,8 @@ fn a_build_shows_its_progress() {
     let (mut session, [_, shown]) = build_during("(v)", query);
     assert_eq!(shown, "t|CREATE INDEX CONCURRENTLY|building index: scanning table|100");
     assert_eq!(run(&mut session, query), "");
-    let (_, [_, shown]) = define_during("alter table t add w int default 1", 0, query);
+    let long = "alter table t add w text default repeat('x', 2000)";
+    let (_, [_, shown]) = define_during(long, 0, query);
     assert_eq!(shown, "t|ALTER TABLE|adding column: writing rows|0");
 }
 
@@ -99,7 +101,10 @@ fn an_index_has_only_the_entries_of_the_build_that_commits() {
 
 #[test]
 fn a_column_has_only_the_values_of_the_definition_that_commits() {
-    let session = &mut with_large_table();
+    let map = Arc::<TestMap>::default();
+    // A new column then has no missing value.
+    map.has_release_4.store(true, SeqCst);
+    let session = &mut connect(&large_database(&map));
     let undone = "begin; alter table t add x int default 7; select sum(x) from t; rollback";
     assert_eq!(run(session, undone), "BEGIN\nALTER TABLE\n4200\nROLLBACK");
     assert_eq!(run(session, "select * from t where k = 5"), "5|5");

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Refusal, Request, Response, Timestamp};
+use spanner_keys::{Refusal, Request, Response, Timestamp, Write};
 use spanner_sql::{
     Client, Database, Limits, Map, MemoryMap, Message, Result, Session, Sizes, Task, TemporaryFiles,
 };
@@ -172,6 +172,21 @@ impl Client for Lines {
     fn receive(&mut self) -> Task<'_, Result<Option<Bytes>>> {
         Box::pin(async { Ok(self.2.pop()) })
     }
+}
+
+/// Returns a map with the keys and values that the lines of a sample have in hexadecimal.
+pub fn with_sample(sample: &str) -> Arc<TestMap> {
+    let bytes = |hex: &str| {
+        let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
+        (0..hex.len()).step_by(2).map(byte).collect()
+    };
+    let pairs = sample.lines().map(|line| line.split_once(' ').unwrap());
+    let kept = pairs.map(|(key, value)| Write::Put(bytes(key), bytes(value)));
+    let map = Arc::<TestMap>::default();
+    let transaction = Database::new(map.clone(), Limits::default()).begin();
+    let writes = kept.collect();
+    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    map
 }
 
 /// Connects to a new node, which has its own caches.

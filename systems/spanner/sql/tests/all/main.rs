@@ -12,6 +12,7 @@ mod large_transactions;
 mod libraries;
 mod listings;
 mod names;
+mod new_columns;
 mod notifications;
 mod parameters;
 mod plans;

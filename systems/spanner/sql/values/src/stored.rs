@@ -74,10 +74,22 @@ pub fn decode_over_row(
     is_needed: impl Fn(usize) -> bool,
     row: &mut [Value],
 ) -> Result<()> {
+    decode_row_or(bytes, is_needed, |_| Value::Null, row)
+}
+
+/// Works like [`decode_row`], and gives a needed column that the stored row lacks its `missing`
+/// value.
+#[inline]
+pub fn decode_row_or(
+    bytes: &[u8],
+    is_needed: impl Fn(usize) -> bool,
+    missing: impl Fn(usize) -> Value,
+    row: &mut [Value],
+) -> Result<()> {
     let count = decode_columns(bytes, &is_needed, row)?;
     for (index, place) in row.iter_mut().enumerate().skip(count) {
         if is_needed(index) {
-            *place = Value::Null;
+            *place = missing(index);
         }
     }
     Ok(())

@@ -7,7 +7,7 @@ use spanner_values::{Error, Expr, Result, Type, code, error, fail};
 
 use super::constraint::check_types;
 use crate::bind::{StoredText, with_renamed_column};
-use crate::catalog::{Column, ForeignKey, Namespace, Table, View};
+use crate::catalog::{Column, Datum, ForeignKey, Namespace, Table, View};
 use crate::run::Context;
 
 impl Context {
@@ -159,6 +159,12 @@ impl Context {
         let mut default = None;
         if column.default.is_some() || column.is_not_null || column.domain.is_some() {
             default = Some(self.rules(&table)?.defaults.remove(position));
+        }
+        if let Some(expr) = &default
+            && let Some(value) = Box::pin(self.missing_value(&table, column, expr)).await?
+        {
+            let missing = if value.is_null() { None } else { Some(Datum(value)) };
+            return self.edit_table(oid, |it| it.columns[position].missing = missing).map(drop);
         }
         let is_filled = Box::pin(self.stage_column(&table, position, default.as_ref())).await?;
         if let Some(default) = default

@@ -245,6 +245,8 @@ impl SessionState {
         } else if table.columns.len() == MAX_COLUMNS {
             fail!(TOO_MANY_COLUMNS, "tables can have at most {MAX_COLUMNS} columns");
         }
+        // It may be a copy from another table.
+        let column = Column { missing: None, ..column };
         self.edit_table(oid, |it| it.columns.push(column)).map(|_| Some(table.columns.len()))
     }
 

@@ -36,7 +36,7 @@ use std::sync::Arc;
 
 use spanner_keys::{Lock, Request};
 use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
-use spanner_values::stored::{decode_row, encode_key};
+use spanner_values::stored::encode_key;
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, check_stored_constant};
@@ -254,7 +254,12 @@ impl Context {
         self.routines.rewritten = Some(oid);
         let result = self.rewrite_rows(oid, assignments).await;
         self.routines.rewritten = None;
-        result
+        result?;
+        // Each row now has all columns, and a missing value may be of an earlier type.
+        if self.table(oid)?.has_missing_values() {
+            self.edit_table(oid, |it| it.columns.iter_mut().for_each(|it| it.missing = None))?;
+        }
+        Ok(())
     }
 
     async fn rewrite_rows(&mut self, oid: u32, assignments: &[(usize, Expr)]) -> Result<()> {
@@ -521,5 +526,5 @@ fn is_relation(kind: ObjectKind) -> bool {
 
 fn decoded(table: &Table, bytes: &[u8]) -> Result<Vec<Value>> {
     let mut row = vec![Value::Null; table.columns.len()];
-    decode_row(bytes, |it| !table.columns[it].is_dropped, &mut row).map(|()| row)
+    table.decode(bytes, |it| !table.columns[it].is_dropped, &mut row).map(|()| row)
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use spanner_syntax::ast::Operation;
-use spanner_values::stored::decode_row;
 use spanner_values::{Expr, Record, Result, Row, Type, Value, error};
 
 use super::activation::{Activation, TransitionTable};
@@ -343,7 +342,7 @@ impl Context {
         let Some(pending) = self.transaction.written(key).await? else { return Ok(()) };
         if let Some(bytes) = &pending.value {
             let mut latest = vec![Value::Null; table.columns.len()];
-            decode_row(bytes, |_| true, &mut latest)?;
+            table.decode(bytes, |_| true, &mut latest)?;
             if table.live_columns().all(|(place, _)| latest[place].is_identical(&row[place])) {
                 return Ok(());
             }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use spanner_keys::{Read, Request, Response, Scan, Span, Timestamp, View, Write};
+use spanner_keys::{Read, Request, Response, Scan, Span, Timestamp, View};
 use spanner_sql::{CATALOG_END, Database, Limits, Map, Session, Sizes};
 
-use crate::client::{TestMap, connect, node, run, wait};
+use crate::client::{TestMap, connect, node, run, wait, with_sample};
 use crate::schema::stored_catalog;
 
 const COLUMNS: &str = "k int primary key, n int, s text, a text[], j jsonb,
@@ -293,16 +293,7 @@ fn nothing_new_is_stored_while_a_node_runs_release_4() {
 
 #[test]
 fn the_kept_sample_of_text_search_opens() {
-    let bytes = |hex: &str| {
-        let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
-        (0..hex.len()).step_by(2).map(byte).collect()
-    };
-    let pairs = SAMPLE.lines().map(|line| line.split_once(' ').unwrap());
-    let kept = pairs.map(|(key, value)| Write::Put(bytes(key), bytes(value)));
-    let map = Arc::<TestMap>::default();
-    let transaction = Database::new(map.clone(), Limits::default()).begin();
-    let writes = kept.collect();
-    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    let map = with_sample(SAMPLE);
     let search = "select v, q, 'a'::words from t where k + 0 = 1 and v @@ 'cat' and s like 'né'
         and a @> '{7}' and j ? repeat('k', 100)
         and j @> jsonb_build_object(repeat('k', 100), 1.50)";
