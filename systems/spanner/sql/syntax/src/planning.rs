@@ -1,8 +1,10 @@
-//! EXPLAIN, ANALYZE and VACUUM.
+//! EXPLAIN, ANALYZE, VACUUM and REINDEX.
 
 use spanner_values::{Result, fail, parse_bool};
 
-use crate::ast::{ExplainOptions, Markup, Name, Statement};
+use crate::ast::{
+    Definition, ExplainOptions, Markup, Name, ObjectKind, Reindex, ReindexScope, Statement,
+};
 use crate::parser::Parser;
 
 impl Parser<'_> {
@@ -30,6 +32,42 @@ impl Parser<'_> {
             _ => tag,
         };
         Ok(Statement::Maintain(tag, names))
+    }
+
+    pub fn reindex(&mut self) -> Result<Statement> {
+        use ReindexScope::{Database, Index, Schema, System, Table};
+        let mut is_concurrent = false;
+        for (name, value) in self.options(&[])? {
+            match name.as_str() {
+                "concurrently" => is_concurrent = is_on(&name, value)?,
+                "verbose" if !is_on(&name, value.clone())? => {}
+                "tablespace" if value.as_deref() == Some("pg_default") => {}
+                "verbose" | "tablespace" => {
+                    return Err(self.refuse(&format!("the option {name} of REINDEX")));
+                }
+                _ => fail!(SYNTAX, "unrecognized REINDEX option \"{name}\""),
+            }
+        }
+        let scopes = [
+            ("index", Index),
+            ("table", Table),
+            ("schema", Schema),
+            ("database", Database),
+            ("system", System),
+        ];
+        let scope = self.choose(&scopes).ok_or_else(|| self.unexpected())?;
+        is_concurrent |= self.eat("concurrently");
+        if is_concurrent && scope == System {
+            fail!(UNSUPPORTED, "cannot reindex system catalogs concurrently");
+        }
+        let is_of_relation = matches!(scope, Index | Table);
+        let name =
+            if is_of_relation { self.name()? } else { self.object_name(ObjectKind::Schema)? };
+        let mut definition = Definition::Reindex(Reindex { scope, name });
+        if is_concurrent || !is_of_relation {
+            definition = Definition::Alone(definition.into());
+        }
+        Ok(Statement::Define("REINDEX".into(), definition.into()))
     }
 
     pub fn explain(&mut self) -> Result<Statement> {

@@ -14,7 +14,6 @@ const MISSING: &[&str] = &[
     "cluster",
     "create user mapping",
     "drop user mapping",
-    "reindex",
 ];
 
 impl Parser<'_> {
@@ -38,6 +37,8 @@ impl Parser<'_> {
             return self.procedure_call();
         } else if let Some(tag) = self.choose(&[("vacuum", "VACUUM"), ("analyze", "ANALYZE")]) {
             return self.maintenance(tag);
+        } else if self.eat("reindex") {
+            return self.reindex();
         } else if self.eat("explain") {
             return self.explain();
         }

@@ -17,6 +17,7 @@ mod notifications;
 mod parameters;
 mod plans;
 mod policies;
+mod reindex;
 mod routines;
 mod schema;
 mod sequences;

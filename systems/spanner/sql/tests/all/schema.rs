@@ -85,7 +85,7 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
 #[test]
 fn the_refusal_of_a_missing_statement_names_it() {
     for (text, name) in [
-        ("reindex table t", "REINDEX"),
+        ("cluster t", "CLUSTER"),
         ("Alter System set work_mem = 1", "ALTER SYSTEM"),
         ("create user mapping for r server s", "CREATE USER MAPPING"),
     ] {

@@ -236,11 +236,7 @@ impl Context {
     ) -> Result<()> {
         let is_primary = matches!(purpose, Purpose::PrimaryKey(_));
         let holds_rows = purpose == Purpose::PrimaryKey(Timing::NotDeferrable);
-        let is_unused = |number: &u8| {
-            table.indexes.iter().all(|it| it.number != *number)
-                && !self.transaction.staged_indexes.contains(&(table.oid, *number))
-        };
-        let number = (u8::from(!holds_rows)..=u8::MAX).find(is_unused);
+        let number = (u8::from(!holds_rows)..=u8::MAX).find(|it| self.is_free_number(table, *it));
         if number.is_none() || index.keys.len() + index.included.len() > MAX_INDEX_KEYS {
             fail!(
                 LIMIT_EXCEEDED,
@@ -275,6 +271,12 @@ impl Context {
         } else {
             self.fill_index(table.oid, place).await
         }
+    }
+
+    /// Returns whether a new index of a table may have a number.
+    pub(super) fn is_free_number(&self, table: &Table, number: u8) -> bool {
+        table.indexes.iter().all(|it| it.number != number)
+            && !self.transaction.staged_indexes.contains(&(table.oid, number))
     }
 
     /// Makes a unique index that of a constraint, which gives it its name.
@@ -380,7 +382,7 @@ impl Context {
     }
 
     /// Writes the entries of the index at a position.
-    async fn fill_index(&mut self, oid: u32, position: usize) -> Result<()> {
+    pub(super) async fn fill_index(&mut self, oid: u32, position: usize) -> Result<()> {
         let table = self.table(oid)?;
         let rules = self.rules(&table)?;
         let index = &rules.indexes[position];

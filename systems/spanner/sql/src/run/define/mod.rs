@@ -22,6 +22,7 @@ mod partitions;
 mod places;
 mod policies;
 mod references;
+mod reindex;
 mod roles;
 mod routine_uses;
 mod routines;
@@ -35,7 +36,7 @@ mod views;
 use std::sync::Arc;
 
 use spanner_keys::{Lock, Request};
-use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
+use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Reindex, ReindexScope, Statement};
 use spanner_values::stored::encode_key;
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
@@ -58,6 +59,15 @@ impl Context {
     /// Runs a statement that has no plan, and returns its command tag.
     pub async fn utility(&mut self, statement: &Statement) -> Result<String> {
         match statement {
+            // Other transactions could wait for the locks and writes of the session's own.
+            Statement::Define(tag, definition)
+                if let Definition::Alone(inner) = &**definition
+                    && let Definition::Reindex(reindex) = &**inner
+                    && !self.transaction.has_locks
+                    && self.transaction.buffer.is_empty() =>
+            {
+                Box::pin(self.reindex_apart(reindex)).await.map(|()| tag.clone())
+            }
             Statement::Define(tag, definition) => {
                 self.vacate_database(definition).await?;
                 let count = Box::pin(self.define_with_locks(definition)).await?;
@@ -177,6 +187,7 @@ impl Context {
             Definition::Truncate { names, restarts, cascades } => {
                 self.truncate(names, *restarts, *cascades).await?
             }
+            Definition::Reindex(reindex) => Box::pin(self.reindex(reindex)).await?,
             _ => self.define_object(definition).await?,
         }
         Ok(None)
@@ -485,6 +496,9 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::CreateTableFrom(table) => std::slice::from_ref(&table.name),
         Definition::CreateMaterializedView(view) => std::slice::from_ref(&view.name),
         Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => subjects(inner),
+        Definition::Reindex(Reindex { scope: ReindexScope::Index | ReindexScope::Table, name }) => {
+            std::slice::from_ref(name)
+        }
         Definition::Grant(grant) => &grant.names,
         Definition::Policy(policy) => std::slice::from_ref(&policy.table),
         _ => &[],

@@ -131,6 +131,24 @@ pub enum Definition {
     Policy(Box<PolicyDefinition>),
     /// ALTER DEFAULT PRIVILEGES.
     DefaultGrant(Box<DefaultGrant>),
+    /// It is inside [`Self::Alone`] with CONCURRENTLY, and for more than a table.
+    Reindex(Reindex),
+}
+
+#[derive(Clone, Debug)]
+pub struct Reindex {
+    pub scope: ReindexScope,
+    pub name: Name,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ReindexScope {
+    Index,
+    Table,
+    Schema,
+    Database,
+    /// The system tables of a database.
+    System,
 }
 
 #[derive(Clone, Debug)]
