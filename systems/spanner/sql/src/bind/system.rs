@@ -73,15 +73,16 @@ impl Binder<'_> {
         }
     }
 
-    /// Returns whether a variable, or a stored column of any enclosing query, has a name. Earlier
-    /// releases had no `ctid` or `xmax`, so those yield to it.
+    /// Returns whether a variable, or a column of any enclosing query, has a name. Earlier releases
+    /// had no `ctid` or `xmax`, so those yield to it. A computed `bytea` does not count, because it
+    /// may be an address, such as `min(ctid) AS ctid`.
     pub(super) fn is_name_of_user(&mut self, name: &str) -> bool {
         let is_stored = |field: &Field| {
             let (relation, number) = field.origin;
             number > 0 && self.names.catalog.table(relation).is_ok()
         };
         let mut fields = self.levels.iter().flat_map(|it| &it.fields);
-        fields.any(|it| it.name == name && is_stored(it))
+        fields.any(|it| it.name == name && (it.value.ty != Type::Bytea || is_stored(it)))
             || self.variables.as_mut().is_some_and(|it| it.find(None, name).is_some())
     }
 

@@ -83,6 +83,27 @@ fn system_columns_yield_to_the_columns_and_variables_of_users() {
 }
 
 #[test]
+fn ctid_yields_to_an_output_with_its_name() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table b (n int); insert into b values (1), (2), (2)");
+    for (query, expected) in [
+        ("select -n as ctid from b order by ctid", "-2\n-2\n-1"),
+        ("select -n as ctid, count(*) from b group by ctid order by ctid", "-2|2\n-1|1"),
+        ("select (select count(*) from b where n = ctid) from (select 2 as ctid) s", "2"),
+        ("select (select n from b order by n * ctid limit 1) from (select -1 as ctid) s", "2"),
+        ("select (select count(*) from b group by ctid) from (values (1)) s (ctid)", "3"),
+        // This output is an address, so the inner name is the system column, as in PostgreSQL.
+        (
+            "select (select count(*) from b where ctid > s.ctid) \
+            from (select min(ctid) as ctid from b) s",
+            "2",
+        ),
+    ] {
+        assert_eq!(run(&mut session, query), expected, "{query}");
+    }
+}
+
+#[test]
 fn the_background_writer_has_done_nothing_since_the_start() {
     let text = "select checkpoints_timed, buffers_alloc, stats_reset = pg_postmaster_start_time() \
         from pg_stat_bgwriter w where w is not null";
