@@ -61,7 +61,7 @@ pub fn procedure(name: &str) -> Option<u32> {
 }
 
 pub(super) fn pseudo_type_name(oid: u32) -> Option<&'static str> {
-    PSEUDO_TYPES.iter().find(|it| it.0 == oid).map(|it| it.1)
+    PSEUDO_TYPES.iter().find(|(own, _)| *own == oid).map(|(_, name)| *name)
 }
 
 impl Procedure {

@@ -67,20 +67,25 @@ pub mod privilege {
     pub const CONNECT: char = 'c';
     pub const EXECUTE: char = 'X';
 
-    /// Each letter with its name in SQL.
-    pub const ALL: [(char, &str); 12] = [
-        (INSERT, "insert"),
-        (SELECT, "select"),
-        (UPDATE, "update"),
-        (DELETE, "delete"),
-        (TRUNCATE, "truncate"),
-        (REFERENCES, "references"),
-        (TRIGGER, "trigger"),
-        (USAGE, "usage"),
-        (CREATE, "create"),
-        (TEMPORARY, "temporary"),
-        (CONNECT, "connect"),
-        (EXECUTE, "execute"),
+    pub struct Privilege {
+        pub letter: char,
+        /// Its name in SQL, in lower case.
+        pub name: &'static str,
+    }
+
+    pub const ALL: [Privilege; 12] = [
+        Privilege { letter: INSERT, name: "insert" },
+        Privilege { letter: SELECT, name: "select" },
+        Privilege { letter: UPDATE, name: "update" },
+        Privilege { letter: DELETE, name: "delete" },
+        Privilege { letter: TRUNCATE, name: "truncate" },
+        Privilege { letter: REFERENCES, name: "references" },
+        Privilege { letter: TRIGGER, name: "trigger" },
+        Privilege { letter: USAGE, name: "usage" },
+        Privilege { letter: CREATE, name: "create" },
+        Privilege { letter: TEMPORARY, name: "temporary" },
+        Privilege { letter: CONNECT, name: "connect" },
+        Privilege { letter: EXECUTE, name: "execute" },
     ];
 }
 
@@ -95,6 +100,12 @@ pub enum Securable {
     Routine,
 }
 
+pub struct KindWithDefaults {
+    pub kind: Securable,
+    /// Its code in `defaclobjtype`.
+    pub code: char,
+}
+
 impl Grant {
     /// Returns a grant by the owner, without options.
     pub fn new(grantee: u32, letters: &str) -> Grant {
@@ -103,12 +114,12 @@ impl Grant {
 }
 
 impl Securable {
-    /// The kinds that can have default grants, with their codes in `defaclobjtype`.
-    pub const WITH_DEFAULTS: [(Securable, char); 4] = [
-        (Securable::Table, 'r'),
-        (Securable::Sequence, 'S'),
-        (Securable::Routine, 'f'),
-        (Securable::Schema, 'n'),
+    /// The kinds that can have default grants.
+    pub const WITH_DEFAULTS: [KindWithDefaults; 4] = [
+        KindWithDefaults { kind: Securable::Table, code: 'r' },
+        KindWithDefaults { kind: Securable::Sequence, code: 'S' },
+        KindWithDefaults { kind: Securable::Routine, code: 'f' },
+        KindWithDefaults { kind: Securable::Schema, code: 'n' },
     ];
 
     /// Returns the letters of all its privileges.

@@ -148,15 +148,25 @@ impl Parameter {
     }
 }
 
+/// A built-in function of triggers. Each fills a `tsvector`.
+pub struct TriggerFunction {
+    pub oid: u32,
+    pub name: &'static str,
+}
+
 impl Trigger {
-    /// The OIDs and the names of the built-in functions of triggers. Each fills a `tsvector`. The
-    /// second takes its configuration from a column.
-    pub const BUILT_IN: [(u32, &str); 2] =
-        [(3752, "tsvector_update_trigger"), (3753, "tsvector_update_trigger_column")];
+    /// The function whose argument is a configuration, and not a column with one.
+    pub const VECTOR_UPDATE: TriggerFunction =
+        TriggerFunction { oid: 3752, name: "tsvector_update_trigger" };
+
+    pub const BUILT_IN: [TriggerFunction; 2] = [
+        Self::VECTOR_UPDATE,
+        TriggerFunction { oid: 3753, name: "tsvector_update_trigger_column" },
+    ];
 
     /// Returns the name of its function, if that is built in.
     pub fn built_in_name(&self) -> Option<&'static str> {
-        Self::BUILT_IN.iter().find(|it| it.0 == self.function).map(|it| it.1)
+        Self::BUILT_IN.iter().find(|it| it.oid == self.function).map(|it| it.name)
     }
 
     /// The operations in the order of their bits, with their keywords.

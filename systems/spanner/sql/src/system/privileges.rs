@@ -4,6 +4,7 @@ use spanner_syntax::parse_name;
 use spanner_values::{Error, Names as _, Result, Row, Type, Value, error, fail};
 
 use super::Names;
+use crate::catalog::privilege::Privilege;
 use crate::catalog::{Class, EVERYONE, Grant, Properties, Securable, layout, privilege};
 
 /// The role PUBLIC in a question. It is a member of no role.
@@ -38,9 +39,10 @@ pub fn default_grants(names: &Names) -> Vec<Row> {
                 place if names.has_schema(place) => place,
                 _ => continue,
             };
-            let code = Securable::WITH_DEFAULTS.iter().find(|own| own.0 == it.kind);
+            let found = Securable::WITH_DEFAULTS.iter().find(|own| own.kind == it.kind);
+            let code = found.map(|own| own.code.to_string());
             let grants = items(names, &it.grants, role.oid);
-            rows.push(row![it.oid, role.oid, schema, code.map(|it| it.1.to_string()), grants]);
+            rows.push(row![it.oid, role.oid, schema, code, grants]);
         }
     }
     rows
@@ -82,9 +84,10 @@ pub fn has_privilege(
     for word in wanted {
         let bare = word.strip_suffix(" with grant option").unwrap_or(word);
         let full = if bare == "temp" { "temporary" } else { bare };
-        let found =
-            privilege::ALL.iter().find(|it| it.1 == full && kind.privileges().contains(it.0));
-        let (letter, _) = found.ok_or_else(|| unknown_privilege(word))?;
+        let found = privilege::ALL
+            .iter()
+            .find(|it| it.name == full && kind.privileges().contains(it.letter));
+        let Privilege { letter, .. } = found.ok_or_else(|| unknown_privilege(word))?;
         is_allowed |= if bare == word {
             names.allows(role, properties, kind, *letter)
                 || is_public && *letter == privilege::SELECT

@@ -150,8 +150,8 @@ pub fn table_privileges(names: &Names) -> Vec<Row> {
             let grantee =
                 if is_public { "PUBLIC" } else { names.catalog.object_name(grant.grantee) };
             let is_owner = names.has_rights_of(grant.grantee, owner);
-            for (letter, name) in privilege::ALL.iter().filter(|it| grant.privileges.contains(it.0))
-            {
+            let granted = privilege::ALL.iter().filter(|it| grant.privileges.contains(it.letter));
+            for privilege::Privilege { letter, name } in granted {
                 let is_grantable = is_owner || grant.options.contains(*letter);
                 let mut row = row![names.catalog.object_name(grantor), grantee];
                 row.extend(path(names, class.properties, class.name));

@@ -11,8 +11,8 @@ use crate::run::SessionState;
 impl SessionState {
     pub(super) fn alter_default_grants(&mut self, grant: &ast::DefaultGrant) -> Result<()> {
         let names = self.namespace();
-        let found = Securable::WITH_DEFAULTS.into_iter().find(|it| it.1 == grant.kind);
-        let (kind, _) = found.expect("The parser has only these kinds.");
+        let found = Securable::WITH_DEFAULTS.into_iter().find(|it| it.code == grant.kind);
+        let kind = found.expect("The parser has only these kinds.").kind;
         let request =
             self.grant_request(&grant.privileges, &grant.grantees, grant.is_granted, grant.option)?;
         let schemas = grant.schemas.iter().map(|it| Ok(names.find_schema(it)?.oid));

@@ -160,8 +160,8 @@ impl Request<'_> {
         }
         let letter = |name: &String| {
             let name = if name == "temp" { "temporary" } else { name };
-            match privilege::ALL.iter().find(|it| it.1 == name) {
-                Some((letter, _)) if kind.privileges().contains(*letter) => Ok(*letter),
+            match privilege::ALL.iter().find(|it| it.name == name) {
+                Some(it) if kind.privileges().contains(it.letter) => Ok(it.letter),
                 None => fail!(SYNTAX, "unrecognized privilege type \"{name}\""),
                 _ => {
                     let message = format!("invalid privilege type {name} for {noun}");

@@ -172,15 +172,15 @@ impl SessionState {
     /// Returns the OID of a new trigger's function.
     fn trigger_function(&self, new: &NewTrigger) -> Result<u32> {
         let names = self.namespace();
-        let built_in = Trigger::BUILT_IN.iter().find(|it| it.1 == new.function.name);
+        let built_in = Trigger::BUILT_IN.iter().find(|it| it.name == new.function.name);
         let signature = Signature { name: new.function.clone(), parameters: Some(Vec::new()) };
         let function = match names.find_routine(&signature, "function") {
             Err(_)
-                if let Some((oid, _)) = built_in
+                if let Some(function) = built_in
                     && new.is_before
                     && new.is_for_rows =>
             {
-                return Ok(*oid);
+                return Ok(function.oid);
             }
             Err(_) if is_in_postgres(&new.function.name) => {
                 return Err(Error::unsupported("this trigger with a built-in function"));

@@ -31,7 +31,7 @@ impl SessionState {
             Ok(place)
         };
         let target = column(target, Type::TsVector)?;
-        let configuration = if trigger.function == Trigger::BUILT_IN[0].0 {
+        let configuration = if trigger.function == Trigger::VECTOR_UPDATE.oid {
             Type::Regconfig.parse(configuration, &self.environment)?
         } else {
             row[column(configuration, Type::Regconfig)?].clone()
