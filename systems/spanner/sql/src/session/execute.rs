@@ -392,7 +392,8 @@ impl Session {
             // Its reads may be newer than the definition of a table that it has not read.
             transaction.revalidate().await?;
         }
-        self.context.transaction.lock_reads().await
+        transaction.confirm_base().await?;
+        transaction.lock_reads().await
     }
 
     /// Notes what a plan uses, and sets up the state in which it runs.

@@ -99,6 +99,15 @@ impl Transaction {
         Ok(())
     }
 
+    /// Fails if it has a new base and has lost a lock, so that its earlier reads may be older. No
+    /// read finds that out in a statement that uses only the transaction's own tables.
+    pub async fn confirm_base(&mut self) -> Result<()> {
+        if self.base.is_some() && std::mem::take(&mut self.has_moved_on) {
+            Box::pin(self.confirm_locks()).await?;
+        }
+        Ok(())
+    }
+
     /// Returns whether its commit writes the catalog.
     pub fn has_changes(&self) -> bool {
         self.base.as_ref().is_some_and(|base| base.header != self.snapshot.catalog.header)

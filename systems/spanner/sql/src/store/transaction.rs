@@ -94,6 +94,8 @@ pub struct Transaction {
     pub has_catalog_lock: bool,
     /// The helper that keeps older transactions from that header, so that none wounds this one.
     pub(super) turn: Option<Box<Transaction>>,
+    /// Whether it has moved to another catalog since [`Self::confirm_base`].
+    pub(super) has_moved_on: bool,
     /// Whether a definition is running. That sees one catalog, and fails at a later fence.
     pub is_defining: bool,
     pub used: Vec<Relation>,
@@ -149,6 +151,7 @@ impl Transaction {
             catalog_locks: Arc::default(),
             has_catalog_lock: false,
             turn: None,
+            has_moved_on: false,
             is_defining: false,
             used: Vec::new(),
             listing: None,
@@ -375,6 +378,7 @@ impl Transaction {
             self.base = Some(std::mem::replace(&mut fresh.catalog, own));
         }
         self.snapshot = fresh;
+        self.has_moved_on = true;
         self.extend_listing();
         Ok(())
     }

@@ -5,6 +5,7 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
+use spanner_keys::Refusal;
 use spanner_sql::Session;
 
 use crate::client::{node, run};
@@ -171,4 +172,15 @@ fn a_node_that_claims_no_oids_cannot_share_one() {
     map.has_release_4.store(true, SeqCst);
     succeed(&mut b, "create table b (n int)");
     assert_eq!(run(&mut a, "commit"), "ERROR:  40001");
+}
+
+#[test]
+fn a_transaction_that_has_lost_its_locks_shows_nothing_of_a_later_catalog() {
+    let (map, mut a, mut b) = two_nodes();
+    succeed(&mut a, "create view w as select 1");
+    succeed(&mut a, "begin; create table own (n int); select from t");
+    succeed(&mut b, "create or replace view w as select 2");
+    // The statement reads no key with a lock, so only a confirmation meets this.
+    *map.read_refusal.lock().unwrap() = Some(Refusal::Aborted("it is wounded".into()));
+    assert_eq!(run(&mut a, "insert into own table w returning n"), "ERROR:  40001");
 }

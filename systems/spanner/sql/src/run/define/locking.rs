@@ -95,6 +95,7 @@ impl Context {
             {
                 self.transaction.begin_changes().await?;
                 self.transaction.hold_catalog_locks(locked);
+                self.transaction.confirm_base().await?;
                 return Ok(claim);
             }
             self.transaction.await_catalog_locks(&missing).await?;
