@@ -75,11 +75,7 @@ impl State {
                 }
             }
             Definition::SetType { column, rotates } => {
-                let is_linked = self.foreign_keys().any(|(child, key)| {
-                    (child == name && key.columns.contains(&column))
-                        || (key.parent == name && key.reference.parent_columns().contains(&column))
-                });
-                require(table.has(column) && !table.is_in_view(column) && !(is_linked && rotates))?;
+                require(table.has(column) && !table.is_in_view(column))?;
                 if rotates {
                     self.edit(name)?.rows.iter_mut().for_each(|row| row.rotate(column));
                 }
