@@ -58,7 +58,7 @@ impl Database {
         }
         for schema in unused {
             if self.drop_temporary_schema(schema, catalog.database_of(schema.oid)).await.is_err() {
-                // Another transaction has the catalog.
+                // Another transaction has locked it, or the catalog's header.
                 break;
             }
         }

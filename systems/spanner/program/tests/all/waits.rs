@@ -173,11 +173,16 @@ fn a_definition_waits_only_for_those_of_the_same_objects() {
 #[test]
 fn an_older_definition_waits_for_its_turn_to_commit() {
     let cluster = cluster(1, &[]);
-    let [mut older, mut younger] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    let [mut older, mut younger, mut observer] =
+        [(); 3].map(|()| Client::new(&cluster.endpoint(0)));
     older.rows("BEGIN; CREATE TEMP TABLE own (n int)");
     younger.rows("BEGIN; CREATE TABLE t (n int); SELECT count(*) FROM pg_class");
+    let began = Instant::now();
     older.query("COMMIT").flush();
-    wait_for_waits(&cluster, 1);
-    assert_eq!(younger.query("COMMIT").responses(), "C:COMMIT Z:I");
+    let commits = "SELECT count(*) FROM pg_stat_activity WHERE query = 'COMMIT'";
+    wait_for("the commit", || (observer.rows(commits) == "1").then_some(()));
+    let end = younger.query("COMMIT").responses();
+    // After a second, the older one wounds it.
+    assert!(end == "C:COMMIT Z:I" || began.elapsed() >= Duration::from_secs(1), "{end}");
     assert_eq!(older.responses(), "C:COMMIT Z:I");
 }

@@ -17,13 +17,13 @@
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use spanner_keys::{Lock, Read, Refusal, Timestamp, View};
 use spanner_values::{Error, Result, error};
 
 use super::errors::refusal_error;
-use super::isolation::Isolation;
 use super::locks::LockSpace;
 use super::transaction::{Mode, Snapshot, Transaction};
 use crate::catalog::{Catalog, CatalogLocks, Header, Target};
@@ -34,6 +34,12 @@ const MAX_PASSED_CLAIMS: usize = 1000;
 
 /// The name of the lock that orders serializable transactions before the header.
 const TURN: &[u8] = b"turn";
+
+/// The longest wait for that lock, which is PostgreSQL's `deadlock_timeout`.
+const TURN_PATIENCE: Duration = Duration::from_secs(1);
+
+/// About the time of one commit.
+const TURN_POLL: Duration = Duration::from_millis(4);
 
 /// The changes of a transaction at a savepoint.
 pub struct DefinitionMark {
@@ -199,17 +205,28 @@ impl Transaction {
         Ok(rebased(base, own, fresh))
     }
 
-    /// Returns the latest catalog. A serializable transaction first waits for its turn with a
-    /// patient helper, because it would wound a younger holder of the header at once.
+    /// Returns the latest catalog.
     async fn lock_header(&mut self) -> Result<Arc<Catalog>> {
         if self.turn.is_none() && !self.id.is_patient() && self.has_release_5().await? {
-            let mut turn = Box::new(self.helper());
-            turn.set_isolation(Isolation::ReadCommitted);
-            turn.lock_name(LockSpace::Catalog.key(TURN), Lock::Exclusive, true).await?;
-            self.turn = Some(turn);
+            Box::pin(self.await_turn()).await?;
         }
         self.mark_before_explicit_lock().await?;
         Ok(self.load(View::Locked(self.id, Lock::Exclusive)).await?.catalog)
+    }
+
+    /// Waits a while for the serializable holder of the header. A transaction with shared locks
+    /// would wound a younger one at once. It polls, so that wound-wait still ends every deadlock.
+    async fn await_turn(&mut self) -> Result<()> {
+        let patience = self.lock_timeout.map_or(TURN_PATIENCE, |it| it.min(TURN_PATIENCE));
+        let mut helper = Box::new(self.helper());
+        for _ in 0..=patience.as_millis() / TURN_POLL.as_millis() {
+            if helper.lock_name(LockSpace::Catalog.key(TURN), Lock::Exclusive, false).await? {
+                self.turn = Some(helper);
+                break;
+            }
+            self.pause(TURN_POLL).await?;
+        }
+        Ok(())
     }
 
     /// Locks keys that have no schema. Returns the place of the last read that was skipped.

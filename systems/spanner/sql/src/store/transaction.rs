@@ -92,7 +92,7 @@ pub struct Transaction {
     pub catalog_locks: Arc<CatalogLocks>,
     /// Whether it has locked the header, so that its base stays the latest catalog.
     pub has_catalog_lock: bool,
-    /// The helper that keeps older transactions from that header, so that none wounds this one.
+    /// The helper that keeps older transactions from that header for a while.
     pub(super) turn: Option<Box<Transaction>>,
     /// Whether it has moved to another catalog since [`Self::confirm_base`].
     pub(super) has_moved_on: bool,
