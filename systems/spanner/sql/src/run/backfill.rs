@@ -320,13 +320,17 @@ impl Context {
         column: &Column,
         default: &Expr,
     ) -> Result<Option<Value>> {
-        let marker = column_marker(table);
         if !is_uniform(column, default)
             || table.is_partitioned()
             || !self.transaction.has_release_5().await?
-            // The rows may not end before the column. A lock would keep the batches from them.
-            || self.transaction.get_all(std::slice::from_ref(&marker), Access::Latest).await? != [None]
         {
+            return Ok(None);
+        }
+        // After a failed definition, rows go on beyond the last column. This read takes no lock,
+        // which would keep the batches from replacing those values.
+        let marker = column_marker(table);
+        let found = self.transaction.get_all(std::slice::from_ref(&marker), Access::Latest).await?;
+        if found != [None] {
             return Ok(None);
         }
         let value = self.evaluate(std::slice::from_ref(default), &[]).await?.remove(0);
