@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use spanner_keys::Refusal;
 use spanner_sql::Session;
 
-use crate::client::{node, run};
+use crate::client::{connect, node, run};
 use crate::schema::{log_in, other_node};
 use crate::transactions::two_nodes;
 
@@ -183,4 +183,17 @@ fn a_transaction_that_has_lost_its_locks_shows_nothing_of_a_later_catalog() {
     // The statement reads no key with a lock, so only a confirmation meets this.
     *map.read_refusal.lock().unwrap() = Some(Refusal::Aborted("it is wounded".into()));
     assert_eq!(run(&mut a, "insert into own table w returning n"), "ERROR:  40001");
+}
+
+#[test]
+fn a_failed_definition_leaves_its_names_to_others() {
+    let (map, mut a, _) = two_nodes();
+    let database = other_node(&map, 1);
+    let [mut failing, mut other] = [connect(&database), connect(&database)];
+    succeed(&mut failing, "begin; create table own (n int); savepoint s");
+    let broken = "create table a (n int constraint i unique, m int references missing)";
+    assert_eq!(run(&mut failing, broken), "ERROR:  42P01");
+    succeed(&mut other, "create table i (n int)");
+    succeed(&mut failing, "rollback to s; commit");
+    assert_eq!(run(&mut a, "select count(*) from own, i"), "0");
 }

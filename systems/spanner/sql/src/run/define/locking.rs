@@ -47,8 +47,14 @@ impl Context {
             let oids = self.prepare_definition(definition, oid_count).await?;
             let version = self.transaction.committed_catalog().header.version;
             let checkpoint = self.checkpoint_with_all_locks();
+            let mark = self.transaction.mark_definitions();
             let claimed = oid_count;
-            let error = match self.attempt_definition(definition, oids, &mut oid_count).await {
+            let outcome = self.attempt_definition(definition, oids, &mut oid_count).await;
+            if outcome.is_err() {
+                // These changes may lack their locks, so no rebase may carry them along.
+                self.transaction.roll_back_definitions(&mark);
+            }
+            let error = match outcome {
                 Err(error) if error.code == code::SERIALIZATION && !error.is_raised => error,
                 outcome => return outcome,
             };
