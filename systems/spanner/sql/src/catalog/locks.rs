@@ -194,7 +194,6 @@ impl CatalogLocks {
             for word in spanner_syntax::possible_names(text) {
                 if let Ok(oid) = word.name.parse() {
                     self.share(catalog, oid);
-                    continue;
                 }
                 let schema = word.schema.as_deref().unwrap_or("public");
                 let Some(schema) = catalog.object_named(Class::Schema(database), schema) else {

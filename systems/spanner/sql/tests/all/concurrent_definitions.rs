@@ -65,7 +65,7 @@ fn definitions_of_other_databases_are_unrelated() {
 fn the_later_of_two_related_definitions_fails() {
     let setup = "create type e as enum ('a'); create sequence s; create schema x; create role r;
         create view w as select 1 as n; create function f(int) returns int immutable return 1;
-        create table p (n int) partition by list (n)";
+        create table p (n int) partition by list (n); create sequence \"1\"";
     for (first, second) in [
         ("create table a (n int)", "create type a as enum ()"),
         ("create index i on t (v)", "create index i on log (v)"),
@@ -73,6 +73,7 @@ fn the_later_of_two_related_definitions_fails() {
         ("create table a (v e)", "drop type e"),
         ("create table a (n int default nextval('s'))", "drop sequence s"),
         ("create table a (n int default nextval('s'))", "alter sequence s rename to z"),
+        ("create table a (n int default nextval('\"1\"'))", "drop sequence \"1\""),
         ("create table x.a (n int)", "drop schema x"),
         ("create table a (n int); grant all on a to r", "drop role r"),
         ("create view a as table w", "drop view w"),
