@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::stored::Catalog;
+use super::{Catalog, Kind, Object, Relation, TypeOid};
 
 impl Catalog {
     /// Returns the OIDs of the relations that another catalog drops, changes or adds.
@@ -15,12 +15,13 @@ impl Catalog {
         differences(&self.objects, &new.objects)
     }
 
-    /// Returns the OIDs of all that another catalog changes, with those of the indexes.
+    /// Returns the OIDs of all that another catalog changes, with those of their parts.
     pub fn changed_oids(&self, new: &Catalog) -> BTreeSet<u32> {
-        let mut oids = BTreeSet::from_iter(self.changed_objects(new));
-        for oid in self.changed_relations(new) {
-            let names = new.relations.get(&oid).into_iter().flat_map(|it| it.names());
-            oids.extend(names.map(|(_, own)| own).chain([oid]));
+        let mut oids = BTreeSet::new();
+        for oid in self.changed_relations(new).chain(self.changed_objects(new)) {
+            oids.insert(oid);
+            oids.extend(new.relations.get(&oid).into_iter().flat_map(parts_of_relation));
+            oids.extend(new.object(oid).into_iter().flat_map(parts_of_object));
         }
         oids
     }
@@ -41,6 +42,26 @@ impl Catalog {
             merged.put_object(object.clone());
         }
         merged
+    }
+}
+
+fn parts_of_relation(relation: &Relation) -> Vec<u32> {
+    let Relation::Table(table) = relation else { return Vec::new() };
+    let mut oids = Vec::from_iter(table.indexes.iter().map(|it| it.oid));
+    oids.extend(table.checks.iter().map(|it| it.oid));
+    oids.extend(table.foreign_keys.iter().map(|it| it.oid));
+    oids.extend(table.triggers.iter().map(|it| it.oid));
+    oids.extend(table.policies.iter().map(|it| it.oid));
+    oids
+}
+
+fn parts_of_object(object: &Object) -> Vec<u32> {
+    let array = TypeOid::new(object.oid).array();
+    match &object.kind {
+        Kind::Enum(_) => vec![array],
+        Kind::Domain(domain) => domain.checks.iter().map(|it| it.oid).chain([array]).collect(),
+        Kind::Composite(composite) => vec![composite.class, array],
+        _ => Vec::new(),
     }
 }
 

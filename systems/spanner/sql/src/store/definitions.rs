@@ -197,8 +197,11 @@ impl Transaction {
     /// Returns its own catalog with the changes that others have committed since its base.
     pub(super) fn rebase(&self, base: &Catalog, fresh: &Arc<Catalog>) -> Result<Arc<Catalog>> {
         let own = &self.snapshot.catalog;
+        let of_others = base.changed_oids(fresh);
         if self.catalog_locks.excludes(&CatalogLocks::of_changes(base, fresh, base))
-            || !base.changed_oids(own).is_disjoint(&base.changed_oids(fresh))
+            || !base.changed_oids(own).is_disjoint(&of_others)
+            // A table that it has created and dropped is in no catalog, but its commit clears it.
+            || of_others.iter().any(|oid| self.buffer.is_cleared(&oid.to_be_bytes()))
         {
             return Err(related_change());
         }

@@ -168,11 +168,20 @@ fn a_definition_finds_room_for_many_oids_between_those_of_others() {
 
 #[test]
 fn a_node_that_claims_no_oids_cannot_share_one() {
-    let (map, mut a, mut b) = two_nodes();
-    succeed(&mut a, "begin; create table a (n int)");
-    map.has_release_4.store(true, SeqCst);
-    succeed(&mut b, "create table b (n int)");
-    assert_eq!(run(&mut a, "commit"), "ERROR:  40001");
+    for own in [
+        "create table a (n int)",
+        "create table a (n int); drop table a",
+        "alter table log add check (v > 0)",
+        "alter table log add foreign key (v) references t",
+        "create policy a on log using (true)",
+        "create type a as (n int)",
+    ] {
+        let (map, mut a, mut b) = two_nodes();
+        succeed(&mut a, &format!("begin; {own}"));
+        map.has_release_4.store(true, SeqCst);
+        succeed(&mut b, "create table b (n int)");
+        assert_eq!(run(&mut a, "commit"), "ERROR:  40001", "{own}");
+    }
 }
 
 #[test]
