@@ -186,3 +186,23 @@ fn an_older_definition_waits_for_its_turn_to_commit() {
     assert!(end == "C:COMMIT Z:I" || began.elapsed() >= Duration::from_secs(1), "{end}");
     assert_eq!(older.responses(), "C:COMMIT Z:I");
 }
+
+#[test]
+fn a_definition_lets_the_writer_that_it_waits_for_commit_its_own() {
+    let cluster = cluster(1, &[]);
+    let [mut writer, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    writer.rows("CREATE TABLE t (n int); INSERT INTO t VALUES (1)");
+    other.rows("SET default_transaction_isolation = 'read committed'");
+    let temporary = "CREATE TEMP TABLE own (n int) ON COMMIT DROP";
+    for (work, definition, tag) in [
+        (format!("{temporary}; UPDATE t SET n = 2"), "ALTER TABLE t ADD a int", "ALTER_TABLE"),
+        (format!("UPDATE t SET n = 3; {temporary}"), "COMMENT ON TABLE t IS 'x'", "COMMENT"),
+        (format!("{temporary}; DO 'BEGIN DELETE FROM t; END'"), "TRUNCATE t", "TRUNCATE_TABLE"),
+    ] {
+        writer.rows(&format!("BEGIN ISOLATION LEVEL READ COMMITTED; {work}"));
+        other.query(definition).flush();
+        wait_for_waits(&cluster, 1);
+        assert_eq!(writer.query("COMMIT").responses(), "C:COMMIT Z:I");
+        assert_eq!(other.responses(), format!("C:{tag} Z:I"));
+    }
+}

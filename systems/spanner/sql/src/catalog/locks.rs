@@ -35,6 +35,8 @@ pub enum Target {
         container: u32,
         name: String,
     },
+    /// The use of a relation by transactions that will need the header. Only a commit excludes it.
+    Use(u32),
 }
 
 /// Targets, each with its strongest mode.
@@ -116,6 +118,10 @@ impl CatalogLocks {
                 self.add_name(catalog, above.properties.schema, &above.name, Lock::Exclusive);
             }
         }
+    }
+
+    pub fn add_use(&mut self, relation: u32, lock: Lock) {
+        self.add(Target::Use(relation), lock);
     }
 
     fn add(&mut self, target: Target, lock: Lock) {

@@ -134,7 +134,7 @@ impl Session {
             Box::pin(self.context.check_deferred(true)).await?;
         }
         if self.context.transaction.has_changes() {
-            Box::pin(self.context.transaction.lock_catalog()).await?;
+            Box::pin(self.context.transaction.lock_catalog_for_commit()).await?;
         }
         self.context.end_temporary_rows().await?;
         self.context.guard_before_commit().await?;

@@ -392,6 +392,8 @@ impl Session {
             // Its reads may be newer than the definition of a table that it has not read.
             transaction.revalidate().await?;
         }
+        // Foreign keys and sequences are used only as the statement runs.
+        transaction.share_used_relations().await?;
         transaction.confirm_base().await?;
         transaction.lock_reads().await
     }
@@ -418,7 +420,7 @@ impl Session {
             self.context.transaction.note_use(relation);
         }
         self.context.frame = frame;
-        Ok(())
+        self.context.transaction.share_used_relations().await
     }
 
     async fn start(

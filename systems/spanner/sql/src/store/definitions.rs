@@ -12,6 +12,9 @@
 //! A transaction locks the header early if it also reads system tables at the serializable level,
 //! and while the cluster has a node of release 4. Its base then stays.
 //!
+//! A commit holds the header while its fences wait for the users of its relations. So it first
+//! waits for those users that have changes too, because their commits need the header.
+//!
 //! It claims OIDs with locks too, because a counter would cost one more commit. An OID is its own
 //! if the committed header has not passed that OID after it was locked.
 
@@ -26,7 +29,7 @@ use spanner_values::{Error, Result, error};
 use super::errors::refusal_error;
 use super::locks::LockSpace;
 use super::transaction::{Mode, Snapshot, Transaction};
-use crate::catalog::{Catalog, CatalogLocks, Header, Target};
+use crate::catalog::{Catalog, CatalogLocks, Header, Relation, Target};
 
 /// The claims of others that a transaction passes before it waits for one. So many are rather one
 /// escalated lock, which may cover all OIDs.
@@ -117,6 +120,42 @@ impl Transaction {
     /// Returns whether its commit writes the catalog.
     pub fn has_changes(&self) -> bool {
         self.base.as_ref().is_some_and(|base| base.header != self.snapshot.catalog.header)
+    }
+
+    /// Keeps the commits that change the relations which it has used from the header.
+    pub async fn share_used_relations(&mut self) -> Result<()> {
+        if self.base.is_none() || self.has_catalog_lock {
+            return Ok(());
+        }
+        let mut locks = CatalogLocks::default();
+        for oid in self.used.iter().map(Relation::oid).chain(self.guarded.iter().copied()) {
+            locks.add_use(oid, Lock::Shared);
+        }
+        let missing = locks.without(&self.catalog_locks);
+        if !missing.is_empty() {
+            Box::pin(self.await_catalog_locks(&missing)).await?;
+            self.hold_catalog_locks(missing);
+        }
+        Ok(())
+    }
+
+    /// Locks the header, after the end of the transactions that both need it and use a relation
+    /// which the commit fences or clears.
+    pub async fn lock_catalog_for_commit(&mut self) -> Result<()> {
+        if self.has_catalog_lock {
+            return Ok(());
+        }
+        let mut locks = CatalogLocks::default();
+        for (oid, old) in &self.committed_catalog().relations {
+            if self.snapshot.catalog.relations.get(oid) != Some(old)
+                || self.buffer.is_cleared(&oid.to_be_bytes())
+                || self.restarts.iter().any(|it| it.oid == *oid)
+            {
+                locks.add_use(*oid, Lock::Exclusive);
+            }
+        }
+        self.await_catalog_locks(&locks).await?;
+        self.lock_catalog().await
     }
 
     /// Waits for other commits of changes, and moves to their result. That stays current, so
@@ -274,6 +313,7 @@ fn key_of(target: &Target) -> Bytes {
     match target {
         Target::Cluster => LockSpace::Catalog.key(&[]),
         Target::Database(oid) => LockSpace::Catalog.key(&[b"d", &oid.to_be_bytes()[..]].concat()),
+        Target::Use(oid) => LockSpace::Catalog.key(&[b"u", &oid.to_be_bytes()[..]].concat()),
         Target::Name { container, name } => {
             LockSpace::Catalog.key(&[b"n", &container.to_be_bytes()[..], name.as_bytes()].concat())
         }

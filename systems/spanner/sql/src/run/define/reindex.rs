@@ -62,7 +62,7 @@ impl Context {
         Box::pin(self.define_with_locks(definition)).await?;
         self.check_deferred(true).await?;
         self.deferred = Default::default();
-        self.transaction.lock_catalog().await?;
+        self.transaction.lock_catalog_for_commit().await?;
         self.transaction.commit().await?.map(drop).map_err(refusal_error)
     }
 

@@ -94,6 +94,7 @@ impl Context {
             self.transaction.check_listed(relation.oid())?;
             self.transaction.note_use(relation);
         }
+        self.transaction.share_used_relations().await?;
         let begins_command = plan.footprint.calls_routines && !self.routines.is_stable;
         frame.view = self.frame.view;
         if begins_command {
