@@ -206,3 +206,17 @@ fn a_definition_lets_the_writer_that_it_waits_for_commit_its_own() {
         assert_eq!(other.responses(), format!("C:{tag} Z:I"));
     }
 }
+
+#[test]
+fn a_deadlock_through_the_step_of_a_sequence_ends() {
+    let cluster = cluster(1, &[]);
+    let [mut older, mut younger] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    older.rows("CREATE TABLE t (id serial)");
+    older.rows("BEGIN ISOLATION LEVEL SERIALIZABLE; TRUNCATE t RESTART IDENTITY");
+    younger.rows("BEGIN ISOLATION LEVEL READ COMMITTED; CREATE TABLE u (n int)");
+    older.query("CREATE TABLE u (n int); COMMIT").flush();
+    wait_for_waits(&cluster, 1);
+    younger.query("INSERT INTO t DEFAULT VALUES; COMMIT").flush();
+    assert_eq!(older.responses(), "E:40P01 Z:E");
+    assert_eq!(younger.responses(), "C:INSERT_0_1 C:COMMIT Z:I");
+}

@@ -286,9 +286,14 @@ impl SessionState {
             keys.push(gate_key(sequence.oid));
         }
         keys.push(state_key(sequence.oid));
+        let mut has_failed = false;
         loop {
             // It is as old as its caller, or it could wait behind every later transaction.
             let mut own = caller.helper();
+            if has_failed && caller.id.is_patient() {
+                // A wound of the step ends no deadlock, because the caller keeps its locks.
+                own.become_patient();
+            }
             let error = match own.get_all(&keys, Lock::Exclusive).await {
                 Ok(mut stored) => {
                     // The fences have shown `own` every change of the sequence.
@@ -313,6 +318,7 @@ impl SessionState {
             if error.code != code::SERIALIZATION && !leaves_gap {
                 return Err(error);
             }
+            has_failed = true;
             caller.pause(std::time::Duration::from_millis(1)).await?;
         }
     }
