@@ -38,10 +38,10 @@ const MAX_PASSED_CLAIMS: usize = 1000;
 /// The name of the lock that orders serializable transactions before the header.
 const TURN: &[u8] = b"turn";
 
-/// The longest wait for that lock, which is PostgreSQL's `deadlock_timeout`.
-const TURN_PATIENCE: Duration = Duration::from_secs(1);
+/// The longest wait for the turn, which is PostgreSQL's `deadlock_timeout`.
+const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// About the time of one commit.
+/// The pause between two tries for the turn: about the time of one commit.
 const TURN_POLL: Duration = Duration::from_millis(4);
 
 /// The changes of a transaction at a savepoint.
@@ -259,9 +259,9 @@ impl Transaction {
     /// Waits a while for the serializable holder of the header. A transaction with shared locks
     /// would wound a younger one at once. It polls, so that wound-wait still ends every deadlock.
     async fn await_turn(&mut self) -> Result<()> {
-        let patience = self.lock_timeout.map_or(TURN_PATIENCE, |it| it.min(TURN_PATIENCE));
+        let timeout = self.lock_timeout.map_or(TURN_TIMEOUT, |it| it.min(TURN_TIMEOUT));
         let mut helper = Box::new(self.helper());
-        for _ in 0..=patience.as_millis() / TURN_POLL.as_millis() {
+        for _ in 0..=timeout.as_millis() / TURN_POLL.as_millis() {
             if helper.lock_name(LockSpace::Catalog.key(TURN), Lock::Exclusive, false).await? {
                 self.turn = Some(helper);
                 break;

@@ -88,11 +88,11 @@ pub struct Transaction {
     pub snapshot: Snapshot,
     /// The committed catalog on which its changes stand, once it has run a definition.
     pub base: Option<Arc<Catalog>>,
-    /// The parts of the catalog in which no other transaction may change that base.
+    /// The parts of the catalog in which no other transaction may change its base.
     pub catalog_locks: Arc<CatalogLocks>,
     /// Whether it has locked the header, so that its base stays the latest catalog.
     pub has_catalog_lock: bool,
-    /// The helper that keeps older transactions from that header for a while.
+    /// The helper that keeps older transactions from the catalog's header for a while.
     pub(super) turn: Option<Box<Transaction>>,
     /// Whether it has moved to another catalog since [`Self::confirm_base`].
     pub(super) has_moved_on: bool,

@@ -77,8 +77,8 @@ pub fn decode_over_row(
     decode_row_or(bytes, is_needed, |_| Value::Null, row)
 }
 
-/// Works like [`decode_row`], and gives a needed column that the stored row lacks its `missing`
-/// value.
+/// Decodes the needed columns into their places, and leaves the others as they are. A needed column
+/// that the stored row lacks gets its `missing` value.
 #[inline]
 pub fn decode_row_or(
     bytes: &[u8],

@@ -21,6 +21,13 @@ const USUAL_OIDS: u32 = 4;
 /// Each attempt keeps its locks for the next one, so few definitions need a third.
 const MAX_ATTEMPTS: usize = 8;
 
+/// The relations that a definition is about.
+#[derive(Default)]
+struct Subjects<'a> {
+    names: &'a [Name],
+    is_creation: bool,
+}
+
 impl Context {
     /// Returns the number of rows, if the definition has a query.
     pub(super) async fn define_with_locks(
@@ -170,7 +177,7 @@ impl SessionState {
         let names = self.namespace();
         let catalog = &*names.catalog;
         let mut locks = CatalogLocks::default();
-        let (subjects, is_creation) = relation_subjects(definition);
+        let Subjects { names: subjects, is_creation } = relation_subjects(definition);
         for name in subjects {
             let first = self.settings.search_path().first().map(String::as_str);
             let schemas = match name.schema.as_deref() {
@@ -206,7 +213,11 @@ impl SessionState {
         let reads_all = match definition {
             Definition::Grant(grant) if grant.is_of_schemas => true,
             Definition::CreateSchema { .. } | Definition::CreateExtension { .. } => false,
-            _ => locks.is_empty() && relation_subjects(definition).0.is_empty() && !self.is_single,
+            _ => {
+                locks.is_empty()
+                    && relation_subjects(definition).names.is_empty()
+                    && !self.is_single
+            }
         };
         let lock = if reads_all { Lock::Exclusive } else { Lock::Shared };
         locks.add_database(self.transaction.database.login.database, lock);
@@ -214,8 +225,7 @@ impl SessionState {
     }
 }
 
-/// Returns the names of the relations that a definition is about, and whether it creates those.
-fn relation_subjects(definition: &Definition) -> (&[Name], bool) {
+fn relation_subjects(definition: &Definition) -> Subjects<'_> {
     match definition {
         Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => relation_subjects(inner),
         Definition::CreateTable { .. }
@@ -223,11 +233,15 @@ fn relation_subjects(definition: &Definition) -> (&[Name], bool) {
         | Definition::CreateTableFrom(_)
         | Definition::CreateSequence { .. }
         | Definition::CreateView { .. }
-        | Definition::CreateMaterializedView(_) => (subjects(definition), true),
-        Definition::Alter { kind, .. } | Definition::Drop { kind, .. } if !is_relation(*kind) => {
-            (&[], false)
+        | Definition::CreateMaterializedView(_) => {
+            Subjects { names: subjects(definition), is_creation: true }
         }
-        Definition::Grant(grant) if grant.is_of_schemas || !is_relation(grant.kind) => (&[], false),
+        Definition::Alter { kind, .. } | Definition::Drop { kind, .. } if !is_relation(*kind) => {
+            Subjects::default()
+        }
+        Definition::Grant(grant) if grant.is_of_schemas || !is_relation(grant.kind) => {
+            Subjects::default()
+        }
         Definition::Trigger(trigger) => {
             let table = match &**trigger {
                 TriggerDefinition::Create(new) => &new.table,
@@ -235,8 +249,8 @@ fn relation_subjects(definition: &Definition) -> (&[Name], bool) {
                 | TriggerDefinition::Drop { table, .. }
                 | TriggerDefinition::Comment { table, .. } => table,
             };
-            (std::slice::from_ref(table), false)
+            Subjects { names: std::slice::from_ref(table), is_creation: false }
         }
-        _ => (subjects(definition), false),
+        _ => Subjects { names: subjects(definition), is_creation: false },
     }
 }
