@@ -1,4 +1,4 @@
-//! The locks that a change of the catalog needs. They follow from its result alone.
+//! The locks that a change of the catalog needs, as far as they follow from its result.
 //!
 //! Two changes whose locks are compatible have the same result in either order:
 //!

@@ -90,6 +90,8 @@ pub struct Transaction {
     pub base: Option<Arc<Catalog>>,
     /// The parts of the catalog in which no other transaction may change its base.
     pub catalog_locks: Arc<CatalogLocks>,
+    /// The names that the running definition has found taken. Its result does not show them.
+    pub taken_names: CatalogLocks,
     /// Whether it has locked the header, so that its base stays the latest catalog.
     pub has_catalog_lock: bool,
     /// The helper that keeps older transactions from the catalog's header for a while.
@@ -149,6 +151,7 @@ impl Transaction {
             snapshot: database.snapshot(),
             base: None,
             catalog_locks: Arc::default(),
+            taken_names: CatalogLocks::default(),
             has_catalog_lock: false,
             turn: None,
             has_moved_on: false,

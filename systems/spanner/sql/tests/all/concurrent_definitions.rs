@@ -207,3 +207,22 @@ fn a_failed_definition_leaves_its_names_to_others() {
     succeed(&mut failing, "rollback to s; commit");
     assert_eq!(run(&mut a, "select count(*) from own, i"), "0");
 }
+
+#[test]
+fn a_generated_name_depends_on_the_taken_ones_that_it_has_passed() {
+    let (_, mut a, mut b) = two_nodes();
+    succeed(&mut a, "create table a (n serial); alter table a rename to old");
+    succeed(&mut a, "begin; create table a (n serial)");
+    // After this, the new sequence would be `a_n_seq`, and not `a_n_seq1`.
+    succeed(&mut b, "drop table old");
+    assert_eq!(run(&mut a, "commit"), "ERROR:  40001");
+}
+
+#[test]
+fn a_skipped_index_depends_on_the_one_that_has_its_name() {
+    let (_, mut a, mut b) = two_nodes();
+    succeed(&mut a, "create index i on log (v)");
+    succeed(&mut a, "begin; create index if not exists i on t (v)");
+    succeed(&mut b, "drop index i");
+    assert_eq!(run(&mut a, "commit"), "ERROR:  40001");
+}

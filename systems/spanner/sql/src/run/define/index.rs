@@ -205,7 +205,7 @@ impl Context {
         Ok(())
     }
 
-    fn index_name(&self, table: &Table, index: &Index, purpose: Purpose) -> Result<String> {
+    fn index_name(&mut self, table: &Table, index: &Index, purpose: Purpose) -> Result<String> {
         let mut words: Vec<String> = Vec::new();
         let included = Vec::from_iter(index.included.iter().map(|it| Key::Column(*it)));
         for key in index.keys.iter().map(|it| &it.0).chain(&included) {

@@ -139,6 +139,7 @@ impl Context {
         self.transaction.is_defining = true;
         let count = self.define_checked(definition).await;
         self.transaction.is_defining = false;
+        let taken_names = std::mem::take(&mut self.transaction.taken_names);
         let count = count?;
 
         let end = self.catalog().header.assigned_oids + 1;
@@ -147,7 +148,8 @@ impl Context {
         }
         *oid_count = (*oid_count).max(end - claim.start);
         let further_oids = claim.end..end;
-        let needed = self.result_locks(definition, &before, mark);
+        let mut needed = self.result_locks(definition, &before, mark);
+        needed.extend(taken_names);
         let missing = needed.without(&self.transaction.catalog_locks);
         if !missing.is_empty() || !further_oids.is_empty() {
             self.transaction.await_catalog_locks(&missing).await?;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use spanner_keys::Lock;
 use spanner_syntax::ast::{Name, ObjectKind};
 use spanner_values::{Error, Result, code, error, fail};
 
@@ -84,9 +85,11 @@ impl SessionState {
     /// Returns whether a relation can take a name. If not, that is an error or a notice.
     pub(super) fn is_free(&mut self, schema: u32, name: &str, is_optional: bool) -> Result<bool> {
         self.transaction.check_listed_name(name)?;
-        if self.catalog().lookup(schema, name).is_none() {
+        let catalog = self.catalog();
+        if catalog.lookup(schema, name).is_none() {
             return Ok(true);
         }
+        self.transaction.taken_names.add_name(&catalog, schema, name, Lock::Shared);
         let message = format!("relation \"{name}\" already exists");
         self.skip(is_optional, code::DUPLICATE_TABLE, message).map(|()| false)
     }
@@ -206,7 +209,7 @@ impl SessionState {
 
     /// Returns a name like `t_a_key` that no relation and no constraint of the table has.
     pub(super) fn choose_name(
-        &self,
+        &mut self,
         table: &Table,
         columns: &[&str],
         suffix: &str,
@@ -219,9 +222,10 @@ impl SessionState {
             let name =
                 stem[..stem.floor_char_boundary(MAX_NAME_BYTES - end.len())].to_owned() + &end;
             self.transaction.check_listed_name(&name)?;
-            if catalog.lookup(table.properties.schema, &name).is_none()
-                && !table.has_constraint(&name)
-            {
+            let schema = table.properties.schema;
+            if catalog.lookup(schema, &name).is_some() {
+                self.transaction.taken_names.add_name(&catalog, schema, &name, Lock::Shared);
+            } else if !table.has_constraint(&name) {
                 return Ok(name);
             }
             number += 1;
