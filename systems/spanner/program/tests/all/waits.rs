@@ -146,3 +146,77 @@ fn a_build_in_batches_does_not_wait_for_one_that_its_transaction_has_rolled_back
     assert_eq!(client.query("CREATE INDEX ON t (v)").responses(), "C:CREATE_INDEX Z:T");
     assert_eq!(client.rows("COMMIT; SELECT count(*) FROM t WHERE v BETWEEN 3 AND 5"), "3");
 }
+
+#[test]
+fn a_definition_waits_only_for_those_of_the_same_objects() {
+    let cluster = cluster(1, &[]);
+    let [mut holder, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    holder.rows("CREATE TABLE t (n int); CREATE TABLE u (n int); CREATE SEQUENCE s");
+    for level in ["READ COMMITTED", "SERIALIZABLE"] {
+        let begin = format!("BEGIN ISOLATION LEVEL {level}");
+        holder.rows(&format!("{begin}; CREATE TEMP TABLE own (n int) ON COMMIT DROP"));
+        holder.rows("ALTER TABLE t ADD a int; CREATE TABLE new (n int DEFAULT nextval('s'))");
+        other.rows("CREATE TEMP TABLE own (n int); CREATE INDEX ON u (n); DROP TABLE own");
+        other.query(&format!("{begin}; ALTER TABLE t DROP a; DROP TABLE new; COMMIT")).flush();
+        wait_for_waits(&cluster, 1);
+        holder.rows("COMMIT");
+        assert!(other.responses().ends_with("C:DROP_TABLE C:COMMIT Z:I"));
+    }
+    // Only its result shows that this definition needs the sequence.
+    holder.rows("BEGIN; DROP SEQUENCE s");
+    other.query("BEGIN; CREATE TABLE new (n int DEFAULT nextval('s'))").flush();
+    wait_for_waits(&cluster, 1);
+    holder.rows("COMMIT");
+    assert_eq!(other.responses(), "C:BEGIN E:42P01 Z:E");
+}
+
+#[test]
+fn an_older_definition_waits_for_its_turn_to_commit() {
+    let cluster = cluster(1, &[]);
+    let [mut older, mut younger, mut observer] =
+        [(); 3].map(|()| Client::new(&cluster.endpoint(0)));
+    older.rows("BEGIN; CREATE TEMP TABLE own (n int)");
+    younger.rows("BEGIN; CREATE TABLE t (n int); SELECT count(*) FROM pg_class");
+    let began = Instant::now();
+    older.query("COMMIT").flush();
+    let commits = "SELECT count(*) FROM pg_stat_activity WHERE query = 'COMMIT'";
+    wait_for("the commit", || (observer.rows(commits) == "1").then_some(()));
+    let end = younger.query("COMMIT").responses();
+    // After a second, the older one wounds it.
+    assert!(end == "C:COMMIT Z:I" || began.elapsed() >= Duration::from_secs(1), "{end}");
+    assert_eq!(older.responses(), "C:COMMIT Z:I");
+}
+
+#[test]
+fn a_definition_lets_the_writer_that_it_waits_for_commit_its_own() {
+    let cluster = cluster(1, &[]);
+    let [mut writer, mut other] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    writer.rows("CREATE TABLE t (n int); INSERT INTO t VALUES (1)");
+    other.rows("SET default_transaction_isolation = 'read committed'");
+    let temporary = "CREATE TEMP TABLE own (n int) ON COMMIT DROP";
+    for (work, definition, tag) in [
+        (format!("{temporary}; UPDATE t SET n = 2"), "ALTER TABLE t ADD a int", "ALTER_TABLE"),
+        (format!("UPDATE t SET n = 3; {temporary}"), "COMMENT ON TABLE t IS 'x'", "COMMENT"),
+        (format!("{temporary}; DO 'BEGIN DELETE FROM t; END'"), "TRUNCATE t", "TRUNCATE_TABLE"),
+    ] {
+        writer.rows(&format!("BEGIN ISOLATION LEVEL READ COMMITTED; {work}"));
+        other.query(definition).flush();
+        wait_for_waits(&cluster, 1);
+        assert_eq!(writer.query("COMMIT").responses(), "C:COMMIT Z:I");
+        assert_eq!(other.responses(), format!("C:{tag} Z:I"));
+    }
+}
+
+#[test]
+fn a_deadlock_through_the_step_of_a_sequence_ends() {
+    let cluster = cluster(1, &[]);
+    let [mut older, mut younger] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    older.rows("CREATE TABLE t (id serial)");
+    older.rows("BEGIN ISOLATION LEVEL SERIALIZABLE; TRUNCATE t RESTART IDENTITY");
+    younger.rows("BEGIN ISOLATION LEVEL READ COMMITTED; CREATE TABLE u (n int)");
+    older.query("CREATE TABLE u (n int); COMMIT").flush();
+    wait_for_waits(&cluster, 1);
+    younger.query("INSERT INTO t DEFAULT VALUES; COMMIT").flush();
+    assert_eq!(older.responses(), "E:40P01 Z:E");
+    assert_eq!(younger.responses(), "C:INSERT_0_1 C:COMMIT Z:I");
+}

@@ -269,7 +269,9 @@ impl Session {
             .iter()
             .any(|it| error.code.starts_with(it));
         let is_aborted = transaction.is_lost && error.code == code::SERIALIZATION;
-        if is_final || is_aborted || transaction.base.is_some() {
+        // A new attempt would not take back the definitions of this one.
+        let may_have_defined = transaction.base.is_some() && !self.context.may_restart;
+        if is_final || is_aborted || may_have_defined || transaction.has_catalog_lock {
             return Ok(false);
         }
         transaction.refresh(Timestamp::default()).await?;
@@ -290,6 +292,9 @@ impl Session {
             || compiled.has_unfenced_call
             || !compiled.footprint.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
+        if compiled.footprint.has_system_table {
+            transaction.lock_catalog_for_listing().await?;
+        }
         let has_no_catalog = transaction.snapshot.known == Timestamp(0);
         if compiled.footprint.reads_catalog
             || (has_no_catalog && !compiled.footprint.relations.is_empty())
@@ -387,7 +392,10 @@ impl Session {
             // Its reads may be newer than the definition of a table that it has not read.
             transaction.revalidate().await?;
         }
-        self.context.transaction.lock_reads().await
+        // Foreign keys and sequences are used only as the statement runs.
+        transaction.share_used_relations().await?;
+        transaction.confirm_base().await?;
+        transaction.lock_reads().await
     }
 
     /// Notes what a plan uses, and sets up the state in which it runs.
@@ -412,7 +420,7 @@ impl Session {
             self.context.transaction.note_use(relation);
         }
         self.context.frame = frame;
-        Ok(())
+        self.context.transaction.share_used_relations().await
     }
 
     async fn start(
@@ -463,7 +471,8 @@ impl Session {
                 ),
                 false,
             ),
-            (_, Statement::Define(..)) if self.context.transaction.listing.is_some() => {
+            (_, Statement::Define(_, definition)) if self.context.transaction.listing.is_some() => {
+                Box::pin(self.context.await_subjects(definition)).await?;
                 // The change may wait for another, which the system tables must then know of.
                 Box::pin(self.context.transaction.reserve_catalog()).await?;
                 Box::pin(self.renew_listing()).await?;

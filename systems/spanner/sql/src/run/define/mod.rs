@@ -14,6 +14,7 @@ mod index;
 mod inheritance;
 mod inlined;
 mod like;
+mod locking;
 mod materialized;
 mod methods;
 mod objects;
@@ -21,6 +22,7 @@ mod partitions;
 mod places;
 mod policies;
 mod references;
+mod reindex;
 mod roles;
 mod routine_uses;
 mod routines;
@@ -34,8 +36,8 @@ mod views;
 use std::sync::Arc;
 
 use spanner_keys::{Lock, Request};
-use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Statement};
-use spanner_values::stored::{decode_row, encode_key};
+use spanner_syntax::ast::{self, Definition, Name, ObjectKind, Reindex, ReindexScope, Statement};
+use spanner_values::stored::encode_key;
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, check_stored_constant};
@@ -57,36 +59,18 @@ impl Context {
     /// Runs a statement that has no plan, and returns its command tag.
     pub async fn utility(&mut self, statement: &Statement) -> Result<String> {
         match statement {
+            // Other transactions could wait for the locks and writes of the session's own.
+            Statement::Define(tag, definition)
+                if let Definition::Alone(inner) = &**definition
+                    && let Definition::Reindex(reindex) = &**inner
+                    && !self.transaction.has_locks
+                    && self.transaction.buffer.is_empty() =>
+            {
+                Box::pin(self.reindex_apart(reindex)).await.map(|()| tag.clone())
+            }
             Statement::Define(tag, definition) => {
                 self.vacate_database(definition).await?;
-                self.transaction.lock_catalog().await?;
-                let version = self.transaction.base.as_ref().map_or(0, |it| it.header.version);
-                self.edit().header.version = version + 1;
-                self.check_session()?;
-                self.ask_for_old_nodes().await?;
-                if let Some(feature) = feature_of_release_5(definition) {
-                    self.transaction.require_release_5(feature).await?;
-                }
-                let before = self.before_alteration(definition);
-                let catalog = self.catalog();
-                let mark = self.transaction.buffer.mark();
-                let count = match self.transaction.outdated_listing() {
-                    Some(_) => Box::pin(self.define_as_listed(definition)).await?,
-                    None => self.define(definition).await?,
-                };
-                if let Some(before) = before {
-                    self.respell_routine_uses(&before)?;
-                }
-                if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
-                    let feature = "a foreign key between char(n) and another type";
-                    self.transaction.require_release_5(feature).await?;
-                }
-                self.grant_defaults(&catalog);
-                self.inherit_triggers()?;
-                self.check_temporary_references()?;
-                self.check_tables_in_use(&catalog, mark)?;
-                self.check_inlined_routines(&catalog).await?;
-                self.check_new_collations().await?;
+                let count = Box::pin(self.define_with_locks(definition)).await?;
                 Ok(count.map_or(tag.clone(), |count| format!("SELECT {count}")))
             }
             Statement::Split(name, query) => {
@@ -100,6 +84,36 @@ impl Context {
             Statement::Maintain(tag, names) => self.maintain(tag, names).await,
             _ => fail!(INTERNAL, "the statement needs a plan"),
         }
+    }
+
+    /// Makes a change with all that follows from it. Returns the number of rows, if it has a query.
+    async fn define_checked(&mut self, definition: &Definition) -> Result<Option<usize>> {
+        self.check_session()?;
+        self.ask_for_old_nodes().await?;
+        if let Some(feature) = feature_of_release_5(definition) {
+            self.transaction.require_release_5(feature).await?;
+        }
+        let before = self.before_alteration(definition);
+        let catalog = self.catalog();
+        let mark = self.transaction.buffer.mark();
+        let count = match self.transaction.outdated_listing() {
+            Some(_) => Box::pin(self.define_as_listed(definition)).await?,
+            None => Box::pin(self.define(definition)).await?,
+        };
+        if let Some(before) = before {
+            self.respell_routine_uses(&before)?;
+        }
+        if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
+            let feature = "a foreign key between char(n) and another type";
+            self.transaction.require_release_5(feature).await?;
+        }
+        self.grant_defaults(&catalog);
+        self.inherit_triggers()?;
+        self.check_temporary_references()?;
+        self.check_tables_in_use(&catalog, mark)?;
+        self.check_inlined_routines(&catalog).await?;
+        self.check_new_collations().await?;
+        Ok(count)
     }
 
     /// Makes a change whose outcome must also be right under outdated system tables.
@@ -173,6 +187,7 @@ impl Context {
             Definition::Truncate { names, restarts, cascades } => {
                 self.truncate(names, *restarts, *cascades).await?
             }
+            Definition::Reindex(reindex) => Box::pin(self.reindex(reindex)).await?,
             _ => self.define_object(definition).await?,
         }
         Ok(None)
@@ -250,7 +265,12 @@ impl Context {
         self.routines.rewritten = Some(oid);
         let result = self.rewrite_rows(oid, assignments).await;
         self.routines.rewritten = None;
-        result
+        result?;
+        // Each row now has all columns, and a missing value may be of an earlier type.
+        if self.table(oid)?.has_missing_values() {
+            self.edit_table(oid, |it| it.columns.iter_mut().for_each(|it| it.missing = None))?;
+        }
+        Ok(())
     }
 
     async fn rewrite_rows(&mut self, oid: u32, assignments: &[(usize, Expr)]) -> Result<()> {
@@ -293,7 +313,7 @@ impl Context {
 
     /// Plans a query inside another statement, and returns its rows.
     async fn rows_of(&mut self, bind: impl FnOnce(&mut Binder) -> Result<Query>) -> Result<Spool> {
-        let (work, frame) = self.bind(|binder| {
+        let (work, frame, relations) = self.bind(|binder| {
             let query = bind(binder)?;
             if binder.variables.as_ref().is_some_and(|it| !it.table_slots.is_empty()) {
                 fail!(UNSUPPORTED, "a transition table cannot be used in a definition");
@@ -310,9 +330,10 @@ impl Context {
             let mut frame =
                 Frame::new(&self.transaction.database, subqueries, binder.footprint.slots, values);
             frame.is_row_by_row = binder.is_row_by_row();
-            Ok((work, frame))
+            Ok((work, frame, binder.footprint.relations.clone()))
         })?;
         let Work::Query(plan) = work else { unreachable!("A query stays one.") };
+        relations.iter().for_each(|it| self.transaction.note_use(it));
         self.variables = None;
         self.frame = frame;
         let command = self.transaction.buffer.begin_command()?;
@@ -357,7 +378,7 @@ impl SessionState {
     }
 
     fn edit(&mut self) -> &mut Catalog {
-        assert!(self.transaction.base.is_some(), "Only its locker changes the catalog.");
+        assert!(self.transaction.base.is_some(), "Only a definition changes the catalog.");
         Arc::make_mut(&mut self.transaction.snapshot.catalog)
     }
 
@@ -475,6 +496,9 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::CreateTableFrom(table) => std::slice::from_ref(&table.name),
         Definition::CreateMaterializedView(view) => std::slice::from_ref(&view.name),
         Definition::Alone(inner) | Definition::CreateViewWith(inner, _) => subjects(inner),
+        Definition::Reindex(Reindex { scope: ReindexScope::Index | ReindexScope::Table, name }) => {
+            std::slice::from_ref(name)
+        }
         Definition::Grant(grant) => &grant.names,
         Definition::Policy(policy) => std::slice::from_ref(&policy.table),
         _ => &[],
@@ -516,5 +540,5 @@ fn is_relation(kind: ObjectKind) -> bool {
 
 fn decoded(table: &Table, bytes: &[u8]) -> Result<Vec<Value>> {
     let mut row = vec![Value::Null; table.columns.len()];
-    decode_row(bytes, |it| !table.columns[it].is_dropped, &mut row).map(|()| row)
+    table.decode(bytes, |it| !table.columns[it].is_dropped, &mut row).map(|()| row)
 }

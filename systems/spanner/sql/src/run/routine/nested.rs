@@ -94,6 +94,7 @@ impl Context {
             self.transaction.check_listed(relation.oid())?;
             self.transaction.note_use(relation);
         }
+        self.transaction.share_used_relations().await?;
         let begins_command = plan.footprint.calls_routines && !self.routines.is_stable;
         frame.view = self.frame.view;
         if begins_command {
@@ -223,6 +224,7 @@ impl Context {
         let transaction = &mut self.transaction;
         match &plan {
             Ok(plan) if plan.footprint.has_system_table => {
+                transaction.lock_catalog_for_listing().await?;
                 Box::pin(transaction.refresh(Timestamp::default())).await?
             }
             Ok(plan) if plan.footprint.reads_catalog => Box::pin(transaction.revalidate()).await?,
