@@ -421,7 +421,12 @@ fn draw(words: &mut Vocabulary<'_>) -> (Request, Task) {
             let name = words.draw(&["L"]);
             (single(format!("lpop {name}")), Task::Pop((database, name)))
         }
-        12..22 => (several(database, &[READS], words), Task::Single),
+        12 => {
+            // No key expires between two commands of a batch.
+            let lines = ["get lock", "set lock V nx px T", "get lock"].map(|it| words.draw(&[it]));
+            (Request { database, lines: lines.into(), ..Request::default() }, Task::Single)
+        }
+        13..22 => (several(database, &[READS], words), Task::Single),
         22..26 => (single(format!("publish {CHANNEL} {}", words.draw(&["V"]))), Task::Single),
         _ => (several(database, &[READS, WRITES, WRITES], words), Task::Single),
     }

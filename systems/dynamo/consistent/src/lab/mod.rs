@@ -106,6 +106,9 @@ parameters! {
         /// Whether each time of day is set forward and back by 15 s. If the nodes read each other's
         /// clocks, that of n0 is by a day.
         clock_steps: bool = false => [true],
+        /// The resolution of each time of day. With a coarse one, the time of a command is often
+        /// the very expiry of its key.
+        clock_grain: Duration = Duration::ZERO => [Duration::from_millis(20)],
         /// The most read batches, items, swept keys, rehearsed entries or logged reads at a time.
         batch: usize = usize::MAX => [1, 2],
         /// The size of a part of a state, of a message of forwarded commands, and of the
@@ -211,6 +214,7 @@ impl Exhibit for Node {
         if clock_steps {
             simulated.clock = WallClock::stepping(node, lab.nodes, reads_clocks);
         }
+        simulated.clock.grain = lab.own.clock_grain.as_nanos() as u64;
         simulated
     }
 

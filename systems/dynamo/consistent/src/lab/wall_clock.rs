@@ -27,6 +27,8 @@ const PAUSES: [u64; 2] = [100 * MILLIS, 2 * SECONDS];
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct WallClock {
     error: i64,
+    /// The nanoseconds to which it rounds down, or 0.
+    pub grain: u64,
     steps_left: u32,
     /// The nodes that must still tell their times before this clock may be off by a day. With
     /// `None`, it never is.
@@ -39,12 +41,13 @@ impl WallClock {
     pub fn stepping(node: NodeId, nodes: usize, is_read: bool) -> WallClock {
         let may_be_far = is_read && node == NodeId(0) && nodes >= 3;
         let unheard = may_be_far.then(|| NodeId::first(nodes).skip(1).collect());
-        WallClock { error: 0, steps_left: STEPS, unheard }
+        WallClock { error: 0, grain: 0, steps_left: STEPS, unheard }
     }
 
     /// Returns what it shows at a time of day of the simulator.
     pub fn show(&self, time: Moment) -> Moment {
-        Moment(time.0.saturating_add_signed(self.error))
+        let exact = time.0.saturating_add_signed(self.error);
+        Moment(exact - exact.checked_rem(self.grain).unwrap_or(0))
     }
 
     pub fn note_answer(&mut self, from: NodeId) {

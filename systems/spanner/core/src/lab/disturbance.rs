@@ -55,6 +55,10 @@ enum Fate {
 pub(super) type Disturbed = (Disturbance, Vec<(NodeId, Message)>);
 
 impl Disturbance {
+    /// Repeats the messages that end locks, once their transactions have gone on.
+    pub(super) const LATE_RELEASES: Disturbance =
+        Disturbance { traffic: Traffic::Releases, fate: Fate::Repeat, millis: 100 };
+
     pub(super) fn draw(random: &mut Random) -> Disturbance {
         use Traffic::{
             Answers, Decisions, Pieces, Reads, Releases, Routes, SomeLogs, States, Writes,
@@ -85,6 +89,7 @@ impl Traffic {
             Answer(..) => self == Traffic::Answers,
             Request(.., Release(_) | Ended(_)) | Wounded(_) => self == Traffic::Releases,
             Request(.., RangeRequest::Withdraw(_) | RangeRequest::Chase(..))
+            | Request(.., RangeRequest::Unlock(..) | RangeRequest::Downgrade(..))
             | Chase(..)
             | Interrupt(..) => self == Traffic::Releases,
             Request(.., Absorb(..)) | Ranges(Part(_) | Stored { .. } | Missing(_)) => {

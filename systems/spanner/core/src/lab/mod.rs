@@ -128,6 +128,8 @@ impl Family<Server> for Databases {
             }
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
+            60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
+            61..64 => Action::Run(Script::draw_return(random)),
             47..51 => Action::Run(Script::draw_load(random)),
             51..59 => Action::Run(Script::draw_inserts(random)),
             27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),

@@ -246,6 +246,15 @@ impl Script {
         }
     }
 
+    /// Draws a transaction that locks a key again after it has released or downgraded that lock.
+    pub(super) fn draw_return(random: &mut Random) -> Script {
+        let key = draw_key(random);
+        let back = if random.chance(1, 2) { Step::Undo } else { Step::Downgrade };
+        let steps = vec![back(vec![key]), Step::Get(vec![key])];
+        let script = Script::new(Mode::Locked(Lock::Exclusive), steps, vec![Change::Put(key)]);
+        Script { pause: 100, ..script }
+    }
+
     /// Draws a transaction that inserts some keys without reading them, or that frees them again.
     pub fn draw_inserts(random: &mut Random) -> Script {
         let change = if random.chance(1, 2) { Change::Insert } else { Change::Delete };
