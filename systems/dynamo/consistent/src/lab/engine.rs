@@ -60,7 +60,7 @@ fn toss(
     match random.below(8) {
         0 => host.forget_script(side.clone()),
         1 => host.forget_scripts(),
-        _ => _ = host.keep_script(side.clone(), value.clone()),
+        _ => host.keep_script(side.clone(), value.clone()),
     }
     Ok(Reply::Array(vec![old, Reply::Bulk(side)]))
 }

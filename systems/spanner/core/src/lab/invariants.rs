@@ -189,7 +189,11 @@ fn checked_inserts_hold(servers: &[&Server]) -> Result<(), String> {
     for server in servers {
         for (id, _, leader, range) in leaders(core::slice::from_ref(server)) {
             let mut keys = leader.checked_inserts().filter(|key| range.span().contains(key));
-            if let Some(key) = keys.find(|key| server.drive.written_at(range, key).is_some()) {
+            let has_value = |key: &&Bytes| {
+                let state = leader.with_released(range, |it| it.has_key(key));
+                server.drive.written_at(&state, key).is_some()
+            };
+            if let Some(key) = keys.find(has_value) {
                 return Err(format!("{id} would insert {}, which has a value.", Key(key)));
             }
         }
