@@ -23,8 +23,8 @@ fn measured_costs_agree_with_their_formulas() {
 fn a_connected_majority_serves_while_a_fault_lasts() {
     let entries = store::lab::entries();
     let entry = |name| entries.iter().find(|entry| entry.card.name == name).unwrap();
-    // In the run of seed 99, members change.
-    for (name, seeds) in [("store", [7, 99]), ("store-members", [1, 2])] {
+    // In the run of seed 101, members change.
+    for (name, seeds) in [("store", [7, 101]), ("store-members", [1, 2])] {
         for fault in ["cut-link", "deaf-link", "slow-disk", "slow-processor"] {
             pinned::outlast(entry(name), fault, &seeds);
         }
