@@ -2,6 +2,7 @@
 
 mod disk;
 mod disk_array;
+mod errors;
 mod hints;
 mod inodes;
 mod links;
@@ -19,7 +20,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use gfs::disk::{DiskArray, Job, JobId};
@@ -40,6 +41,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use disk::{Disk, replica_files};
 use disk_array::Disks;
+use errors::RecentError;
 pub use gfs::Failure;
 pub use hints::FileState;
 pub use links::GREETING;
@@ -106,7 +108,13 @@ impl FileSystem {
         let mut sync_times = SyncTimes::default();
         let run: Box<dyn Fn(JobId, Job) + Send + Sync> = if disks.is_empty() {
             let files = sync_times.add(replica_files(&config.data, config));
-            let disk = Disk::start(&node, &files, |_, _| true);
+            let health = node.status().health().clone();
+            let recent = Arc::<Mutex<RecentError>>::default();
+            let disk = Disk::start(&node, &files, move |_, result| {
+                let mut recent = lock(&recent);
+                health.set("disk", recent.note(result, Instant::now()));
+                true
+            });
             Box::new(move |id, job| disk.run(id, job))
         } else {
             let disks = Disks::start(&node, config, disks, reserve, &mut sync_times);

@@ -35,7 +35,7 @@ pub fn outcome(result: &Result<(), Error>) -> Outcome {
     match result {
         Ok(()) => Outcome::Ok,
         Err(error) if FAILURES.iter().any(|it| error.code.starts_with(it)) => Outcome::Failed,
-        Err(error) if [code::CANCELED, code::LOCK_NOT_AVAILABLE].contains(&&*error.code) => {
+        Err(error) if [code::CANCELED, code::LOCK_NOT_AVAILABLE].contains(&error.code) => {
             Outcome::Rejected.unless_leaderless()
         }
         Err(_) => Outcome::Rejected,
