@@ -37,6 +37,7 @@ pub type TransactionNumber = u64;
 ///   of those can confirm that lock any more.
 ///
 /// If one call reads a key and that key followed by a zero, it gets both locks at the same moment.
+/// The third rule also holds for any transaction that shares the second key and finds no value.
 pub const PATIENT: TransactionNumber = 1 << 63;
 
 /// The number of a client at its node, or 0 for none. While a call of a session waits, none of its

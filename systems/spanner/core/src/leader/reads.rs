@@ -79,6 +79,9 @@ impl Leader {
                 widen(&mut entry.read_span, &passed.to_span());
                 self.locks.grant_compactly(owner.id, (target, mode), parked.call(), cx.local);
             }
+            if page.rows.is_empty() && shares_twin(reads, read) {
+                latest = latest.max(self.latest_commit(cx));
+            }
             pages.push(page);
             latest = latest.max(newest);
             if budget.is_spent() {
@@ -106,17 +109,18 @@ impl Leader {
 
     /// Returns the time that must pass before a client learns that it has these locks.
     fn revealed_by_locks(&self, reads: &Reads, cx: &Context<'_, impl Parent>) -> Timestamp {
-        let head = &cx.range.head;
         match reads.locker {
             None => Timestamp(0),
-            // Its next read may take no lock. That must see the commits of earlier holders, which
-            // release their locks before their commit wait, and need not have written these keys.
-            Some((owner, _)) if owner.id.is_patient() => {
-                head.closed.max(self.first_floor).max(self.last_released())
-            }
+            Some((owner, _)) if owner.id.is_patient() => self.latest_commit(cx),
             // A key without versions may have been removed at any time up to the horizon.
-            Some(_) => head.horizon,
+            Some(_) => cx.range.head.horizon,
         }
+    }
+
+    /// Returns the time from which a read without locks sees the commits of all earlier holders.
+    /// They release their locks before their commit wait, and need not have written those keys.
+    fn latest_commit(&self, cx: &Context<'_, impl Parent>) -> Timestamp {
+        cx.range.head.closed.max(self.first_floor).max(self.last_released())
     }
 
     /// Returns the lock for the keys that a read has passed. A gentle one grows over no other lock.
@@ -223,6 +227,12 @@ fn read_first(
             Err(reader.into_fetches())
         }
     }
+}
+
+/// Returns whether a read shares the lock of a key that ends with a zero. Its transaction may then
+/// read the key without that zero, and take no lock for it.
+fn shares_twin(reads: &Reads, read: &Read) -> bool {
+    matches!((reads.locker, read), (Some((_, Lock::Shared)), Read::Get(key)) if key.ends_with(&[0]))
 }
 
 /// Returns whether a read may pass a key that some writes set or remove.

@@ -1,7 +1,7 @@
 //! The reads of a transaction are of one state, even if it never commits.
 
 use spanner::{Mutant, Settings};
-use spanner_keys::{Refusal, Request, View, Write};
+use spanner_keys::{Refusal, Request, Response, View, Write};
 
 use crate::cluster::{Cluster, KNOWN, bytes, commit, exclusive, forwards, get, put, shared, span};
 use crate::commits::{catches, two_ranges};
@@ -117,4 +117,21 @@ fn a_removal_counts_as_a_change_after_it_was_collected() {
     }
     let now = cluster.write(0, vec![put("b", "last")]);
     assert!(cluster.call(1, get(View::Unchanged(0, now), "a")).is_ok());
+}
+
+#[test]
+fn a_shared_twin_waits_for_the_commit_of_its_last_holder() {
+    let mut cluster = two_ranges(None);
+    let [holder, sharer] = [cluster.begin(), cluster.begin()];
+    cluster.get(0, exclusive(holder), "a\0");
+    let Ok(Response::Committed(at)) = cluster.call(0, commit(holder, vec![put("a", "1")])) else {
+        panic!()
+    };
+    cluster.hold("0 rows");
+    cluster.submit(2, get(shared(sharer), "a\0"));
+    cluster.run_for(20);
+    // The gateway waits until this time has passed, so its next read without locks is later.
+    let answer = format!("{:?}", cluster.take_held()[0].2);
+    let (_, time) = answer.split_once("], Timestamp(").unwrap();
+    assert!(time.split(')').next().unwrap().parse::<u64>().unwrap() >= at.0, "{answer}");
 }

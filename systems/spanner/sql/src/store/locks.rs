@@ -141,8 +141,8 @@ impl Transaction {
         if self.log.is_some() || self.listing.is_some() || self.may_release_next_locks() {
             return Ok(false);
         }
-        // A node of release 3 removes a row without its key lock.
-        self.is_upgraded().await
+        // A leader of release 4 grants a key lock before the last holder's commit is visible.
+        self.has_release_5().await
     }
 
     /// Returns whether its queries read one snapshot, although it may write.
