@@ -9,7 +9,7 @@ use spanner_keys::{Page, Timestamp, feed};
 use super::history::{History, Versions};
 use super::script::{Id, Key, Outcome, decode};
 
-/// What a read of a feed has returned.
+/// The result of a read of a feed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Feed {
     keys: Range<Key>,

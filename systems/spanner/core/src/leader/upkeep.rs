@@ -174,7 +174,9 @@ impl Leader {
 
     /// Returns the key at which the range should split for its load or its size.
     fn find_split_key(&mut self, cx: &Context<'_, impl Parent>) -> Option<Bytes> {
-        let (now, settings, span) = (cx.local.now, &cx.local.settings, cx.range.span());
+        let now = cx.local.now;
+        let settings = &cx.local.settings;
+        let span = cx.range.span();
         let is_small_database =
             *span == Span::default() && cx.range.bytes() < settings.first_split_bytes;
         let mut key = self.load.review(now, settings);

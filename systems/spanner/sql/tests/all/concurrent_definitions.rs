@@ -1,6 +1,6 @@
 //! Definitions of transactions that are open at the same time.
 //!
-//! The map in memory makes nobody wait for a lock. So related definitions meet here as they do
+//! The in-memory map never blocks on a lock. So related definitions conflict here as they do
 //! after a lost lock, or beside a node of release 4, and the later commit must fail.
 
 use std::sync::atomic::Ordering::SeqCst;
