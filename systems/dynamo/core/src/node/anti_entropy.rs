@@ -313,15 +313,7 @@ impl Node {
             vectors.any(|known| self.store.lacks_own_dot(offer.partition, known.dots()))
         };
         if exchange.offers.iter().any(knows_more) {
-            let text =
-                "this node runs on an older copy of its directory, and fetches what it lacks";
-            out.indicate(Output::Warning { event: "rollback".into(), text: text.into() });
-            self.replace_actors(|_| true, out);
-            self.former_copies.clear();
-            for partition in self.settings.layout.partitions() {
-                self.change_header(partition, out, |header| header.is_complete = false);
-            }
-            self.drop_staged_bundle(out);
+            self.recover_from_older_copy(out);
         }
         self.note_answer(from, round);
         self.become_ready(out);
@@ -331,6 +323,18 @@ impl Node {
         if is_due {
             self.fetch(from, out);
         }
+    }
+
+    /// Goes on with new actors, and votes only once it has caught up.
+    pub(super) fn recover_from_older_copy(&mut self, out: &mut Out<Self>) {
+        let text = "this node runs on an older copy of its directory, and fetches what it lacks";
+        out.indicate(Output::Warning { event: "rollback".into(), text: text.into() });
+        self.replace_actors(|_| true, out);
+        self.former_copies.clear();
+        for partition in self.settings.layout.partitions() {
+            self.change_header(partition, out, |header| header.is_complete = false);
+        }
+        self.drop_staged_bundle(out);
     }
 
     /// Returns the snapshot from which a node pulls a partition.

@@ -91,14 +91,6 @@ impl Store {
         };
         let staged = self.bundle.iter().flat_map(|bundle| &bundle.writes);
         let staged = staged.filter(|it| self.layout.partition(it.state.key.place()) == partition);
-        // A pull may have brought the marker already, so `seen` does not count here.
-        let is_aborted = |write: &BundledWrite| {
-            let marker = write.abort_marker();
-            known.iter().any(|dot| dot.actor == marker.actor && dot.count >= marker.count)
-        };
-        if staged.clone().any(is_aborted) {
-            return true;
-        }
         let actors = [header.actor, header.bundle_actor(), abort_actor(header.bundle_actor())];
         // The replica may have got a new actor since the staging.
         let is_own = |dot: &&Dot| {

@@ -67,7 +67,7 @@ pub fn key_at(cluster: &Cluster, nodes: &[NodeId]) -> String {
 }
 
 pub fn is_store(message: &Message) -> bool {
-    matches!(message, Message::Bundle(it) if matches!(**it, BundleMessage::Store(_)))
+    matches!(message, Message::Bundle(it) if matches!(**it, BundleMessage::Store { .. }))
 }
 
 /// Stages a bundle whose messages to the replicas then wait.

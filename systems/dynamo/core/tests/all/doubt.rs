@@ -17,7 +17,7 @@ use crate::stored::{self, NODES};
 /// Returns the name of another key in the same partition.
 fn neighbour_of(name: &str) -> String {
     let partition = |it: &str| Layout::SMALL.partition(Key::new(0, it.to_string().into()).place());
-    let mut names = (0..1_000).map(|number| format!("n{number}"));
+    let mut names = (0..1_000).map(|number| format!("{name}-{number}"));
     names.find(|other| partition(other) == partition(name)).unwrap()
 }
 
@@ -77,6 +77,10 @@ struct Abort {
 
 fn abort_bundle(cluster: &mut Cluster) -> Abort {
     let name = key_at(cluster, &OTHERS);
+    abort_bundle_of(cluster, name)
+}
+
+fn abort_bundle_of(cluster: &mut Cluster, name: String) -> Abort {
     let neighbour = neighbour_of(&name);
     for key in [&name, &neighbour] {
         assert_eq!(cluster.ask(RIVAL, (2, 3), &format!("set {key} 0")), "OK");
@@ -173,6 +177,96 @@ fn an_older_copy_that_reaches_only_a_wiped_replica_loses_no_key() {
         assert_heals_with(&mut cluster, &name, "0");
         assert_eq!(get(&mut cluster, &neighbour), "1");
     }
+}
+
+fn invite(cluster: &mut Cluster, nodes: std::ops::Range<usize>) {
+    for node in NodeId::first(nodes.end).skip(nodes.start) {
+        cluster.call(RIVAL, Call::Invite(format!("http://{node}"), node));
+        cluster.run(2 * CALM);
+    }
+}
+
+/// Returns three members that have greeted each other, and nodes that can join them.
+fn greeted_among(count: usize) -> Cluster {
+    let mut cluster = Cluster::with_sole_founder(count);
+    invite(&mut cluster, 1..3);
+    assert_eq!(set_all(&mut cluster, &["a", "b"], "0"), Stored(0));
+    cluster.run(10);
+    cluster
+}
+
+/// Lets a later bundle use the dots of an aborted one.
+fn reuse_dots(cluster: &mut Cluster, abort: &Abort) {
+    cluster.run(2 * CALM);
+    assert_eq!(set_all(cluster, &[&abort.neighbour], "1"), Stored(1));
+}
+
+/// Checks the keys of an aborted bundle and of a later one, after their replicas have merged.
+#[track_caller]
+fn assert_both_keys_stay(cluster: &mut Cluster, name: &str, neighbour: &str) {
+    // With this write, the copy has news for the others, which then merge its keys.
+    let write = format!("set {} news", neighbour_of(neighbour));
+    assert_eq!(cluster.ask(ORIGIN, (1, 1), &write), "OK");
+    cluster.delay = |_| Some(1);
+    cluster.split(&[]);
+    cluster.run(2 * CALM);
+    for (key, value) in [(name, "0"), (neighbour, "1")] {
+        assert_eq!(cluster.ask(ORIGIN, (3, 2), &format!("get {key}")), value);
+    }
+}
+
+#[test]
+fn an_older_copy_whose_replicas_have_both_been_replaced_loses_no_key() {
+    let mut cluster = greeted_among(5);
+    let abort = abort_bundle(&mut cluster);
+    reuse_dots(&mut cluster, &abort);
+    invite(&mut cluster, 3..5);
+    for node in OTHERS {
+        cluster.call(ORIGIN, Call::Remove(node));
+        cluster.run(2 * CALM);
+    }
+    // The copy knows only the old members, and hears of the new ones before their offers.
+    cluster.delay = |message| (!matches!(message, Message::Offers { .. })).then_some(1);
+    restore_origin(&mut cluster, abort.copy);
+    cluster.run(2 * CALM);
+    cluster.split(&[ORIGIN]);
+    assert_both_keys_stay(&mut cluster, &abort.name, &abort.neighbour);
+}
+
+#[test]
+fn an_older_copy_that_reaches_only_a_replica_which_has_handed_the_key_over_loses_no_key() {
+    let mut cluster = greeted_among(6);
+    let mut grown = cluster.clone();
+    invite(&mut grown, 3..6);
+    let has_moved = |name: &String| {
+        let primaries = &grown.preference(name)[..3];
+        !primaries.contains(&ORIGIN) && !primaries.contains(&THIRD)
+    };
+    let mut names = (0..1_000).map(|number| format!("k{number}"));
+    let name = names.find(|it| has_moved(it) && cluster.preference(it)[0] != ORIGIN).unwrap();
+    let abort = abort_bundle_of(&mut cluster, name);
+    reuse_dots(&mut cluster, &abort);
+    invite(&mut cluster, 3..6);
+    cluster.side = vec![ORIGIN, THIRD];
+    restore_origin(&mut cluster, abort.copy);
+    cluster.run(2 * CALM);
+    assert_both_keys_stay(&mut cluster, &abort.name, &abort.neighbour);
+    cluster.heal();
+}
+
+#[test]
+fn a_bundle_from_before_a_crash_is_forced_although_a_member_has_joined_since() {
+    let mut cluster = greeted_among(4);
+    stage(&mut cluster, &["a", "b"], "1");
+    cluster.isolated = Some(ORIGIN);
+    cluster.delay = |message| (!is_store(message)).then_some(1);
+    cluster.held_links.clear();
+    invite(&mut cluster, 3..4);
+    cluster.isolated = None;
+    cluster.restart(THIRD);
+    cluster.restart(ORIGIN);
+    cluster.heal();
+    assert_eq!([get(&mut cluster, "a"), get(&mut cluster, "b")], ["1", "1"]);
 }
 
 /// Checks the value of a key once a read has merged all its replicas.

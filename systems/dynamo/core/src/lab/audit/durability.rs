@@ -69,7 +69,7 @@ fn describes_replica(message: &Message) -> bool {
         Message::Transfer(message) => message.has_news(),
         Message::Files(message) => matches!(**message, FileMessage::Answer(..)),
         Message::Bundle(message) => {
-            matches!(**message, BundleMessage::Store(_) | BundleMessage::Judged { .. })
+            matches!(**message, BundleMessage::Store { .. } | BundleMessage::Judged { .. })
         }
         Message::Page { page, .. } => page.is_some(),
         _ => false,

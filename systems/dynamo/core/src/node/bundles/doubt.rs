@@ -19,6 +19,7 @@ use crate::node::operation::Operation;
 use crate::node::queue::SLOW_TICKS;
 use crate::node::{Message, Mutant, Node, is_retry};
 use crate::request::{BundleOutcome, Failure, Request};
+use crate::roster::Stage;
 use crate::store::{Bundle, Record};
 
 /// The ticks between a refusal and the force. After a partition, members return one by one.
@@ -41,6 +42,8 @@ pub(super) struct Doubt {
     bundle: Arc<Bundle>,
     /// The call, until it has its reply.
     pub client: Option<Client>,
+    /// Whether an earlier start has staged it. Only then can the directory be an older copy.
+    is_inherited: bool,
     began: u64,
     places: BTreeSet<u64>,
     verdicts: BTreeMap<NodeId, Verdict>,
@@ -66,6 +69,7 @@ impl Node {
     pub(super) fn begin_doubt(&mut self, client: Option<Client>) {
         self.bundles.doubt = self.store.bundle().map(|bundle| Doubt {
             bundle: bundle.clone(),
+            is_inherited: client.is_none(),
             client,
             began: self.ticks,
             places: bundle.writes.iter().map(|write| write.state.key.place()).collect(),
@@ -153,14 +157,28 @@ impl Node {
 
     /// Sends the staged bundle to a node, if that is a replica which has not answered.
     pub(in crate::node) fn send_staged_to(&self, node: NodeId, out: &mut Out<Self>) {
-        let Some(Doubt { bundle, verdicts, .. }) = &self.bundles.doubt else { return };
-        let is_awaited =
-            bundle.tickets.iter().any(|it| it.node == node) && !verdicts.contains_key(&node);
+        let Some(doubt) = &self.bundles.doubt else { return };
+        let is_judge =
+            self.has_new_members(doubt) || doubt.bundle.tickets.iter().any(|it| it.node == node);
+        let is_awaited = is_judge && !doubt.verdicts.contains_key(&node);
         // Its offers may still show that this node's directory is an older copy.
         let has_offered = self.exchanges.get(&node).is_none_or(|it| it.has_offered);
         if is_awaited && self.is_ready && has_offered && self.reads_bundles(node) {
-            out.send_durable(node, BundleMessage::Store(bundle.clone()).into());
+            self.send_bundle(node, doubt.bundle.clone(), out);
         }
+    }
+
+    fn send_bundle(&self, node: NodeId, bundle: Arc<Bundle>, out: &mut Out<Self>) {
+        out.send_durable(node, BundleMessage::Store { bundle, view: self.ring.view() }.into());
+    }
+
+    /// Returns whether an inherited bundle was staged among other members than today's. Any member
+    /// may then be the only one with its abort marker.
+    fn has_new_members(&self, doubt: &Doubt) -> bool {
+        let replicas = doubt.bundle.tickets.iter().map(|ticket| &ticket.node);
+        let is_active = |node: &NodeId| self.store.roster().stage(*node) == Some(Stage::Active);
+        let are_same = replicas.eq(self.exchanges.keys()) && self.exchanges.keys().all(is_active);
+        doubt.is_inherited && !are_same
     }
 
     /// Lets a node go on with a merge for which its step had no room.
@@ -178,18 +196,21 @@ impl Node {
         if let Some(doubt) = &mut self.bundles.doubt
             && doubt.bundle.number == number
         {
+            if verdict == Verdict::Aborted {
+                return self.recover_from_older_copy(out);
+            }
             // Any other answer to a forced bundle is from before the force.
             if verdict == Verdict::Stored || !doubt.bundle.is_forced {
                 doubt.verdicts.entry(from).or_insert(verdict);
                 doubt.judged_at.get_or_insert(self.ticks);
                 self.decide(out);
             }
-        } else if verdict != Verdict::Stored
+        } else if matches!(verdict, Verdict::Refused | Verdict::Forgotten)
             && let Some(bundle) = &self.bundles.committed
             && bundle.number == number
         {
             // Harmless to forget: anti-entropy would bring the writes too.
-            out.send_durable(from, BundleMessage::Store(forced(bundle)).into());
+            self.send_bundle(from, forced(bundle), out);
         }
     }
 
@@ -229,19 +250,30 @@ impl Node {
 
     /// Commits, aborts or forces the staged bundle, if its verdicts allow that.
     fn decide(&mut self, out: &mut Out<Self>) {
-        let Some(Doubt { bundle, verdicts, judged_at, .. }) = &self.bundles.doubt else { return };
+        let Some(doubt) = &self.bundles.doubt else { return };
+        let Doubt { bundle, verdicts, judged_at, .. } = doubt;
         let replicas = || bundle.tickets.iter().map(|ticket| ticket.node);
         let waited = judged_at.map_or(0, |tick| self.ticks - tick);
         let patience = |node| if self.reads_bundles(node) { SILENCE_TICKS } else { FORCE_TICKS };
         let is_settled = |node| verdicts.contains_key(&node) || waited >= patience(node);
+        let may_force = if self.has_new_members(doubt) {
+            self.exchanges.keys().all(|node| verdicts.contains_key(node))
+        } else {
+            replicas().all(is_settled)
+        };
+        let is_alone = if doubt.is_inherited {
+            self.exchanges.is_empty()
+        } else {
+            replicas().all(|node| !self.peers.contains_key(&node))
+        };
         if verdicts.values().any(|verdict| *verdict == Verdict::Stored) {
             let outcome = BundleOutcome::Stored(bundle.writes.len());
             self.commit(if bundle.is_forced { None } else { Some(outcome) }, out);
         } else if replicas().all(|node| verdicts.get(&node) == Some(&Verdict::Refused)) {
             self.abort(&bundle.clone(), out);
-        } else if self.is_ready && replicas().all(|node| !self.peers.contains_key(&node)) {
+        } else if self.is_ready && is_alone {
             self.commit(None, out);
-        } else if !bundle.is_forced && replicas().all(is_settled) {
+        } else if !bundle.is_forced && may_force {
             self.force(forced(bundle), out);
         }
     }
@@ -279,7 +311,7 @@ impl Node {
         }
         for node in lacking {
             // Harmless to forget: the other replica never takes its verdict back.
-            out.send_durable(node, BundleMessage::Store(forced(&bundle)).into());
+            self.send_bundle(node, forced(&bundle), out);
         }
         self.bundles.write_count += bundle.writes.len() as u64;
         self.bundles.committed = Some(bundle);

@@ -33,8 +33,8 @@ pub enum BundleMessage {
     Inspect { ticket: u64 },
     /// The answer, with the digests of the first keys that nothing is writing.
     Inspected { bundle: u64, digests: Vec<u64> },
-    /// The staged writes.
-    Store(Arc<Bundle>),
+    /// The staged writes, and the sender's view.
+    Store { bundle: Arc<Bundle>, view: u64 },
     /// The answer.
     Judged { bundle: u64, verdict: Verdict },
     /// The next check of the sender's operation with this number is that of a read.
@@ -53,6 +53,8 @@ pub enum Verdict {
     Refused,
     /// It no longer has the watch, and so cannot tell.
     Forgotten,
+    /// It has an abort marker of the bundle, or of a later one.
+    Aborted,
 }
 
 impl BundleMessage {
@@ -68,7 +70,7 @@ impl BundleMessage {
     }
 
     fn writes(&self) -> &[BundledWrite] {
-        if let BundleMessage::Store(bundle) = self { &bundle.writes } else { &[] }
+        if let BundleMessage::Store { bundle, .. } = self { &bundle.writes } else { &[] }
     }
 }
 
@@ -98,7 +100,7 @@ impl Node {
             BundleMessage::Inspected { bundle, digests } => {
                 self.take_digests(from, bundle, digests, out);
             }
-            BundleMessage::Store(bundle) => self.judge_bundle(from, &bundle, out),
+            BundleMessage::Store { bundle, view } => self.judge_bundle(from, &bundle, view, out),
             BundleMessage::Judged { bundle, verdict } => {
                 self.take_verdict(from, bundle, verdict, out);
             }
@@ -136,7 +138,7 @@ impl Display for BundleMessage {
             BundleMessage::Watching { .. } => f.write_str("Watching"),
             BundleMessage::Inspect { .. } => f.write_str("Inspect"),
             BundleMessage::Inspected { digests, .. } => write!(f, "Inspected {}", digests.len()),
-            BundleMessage::Store(bundle) => {
+            BundleMessage::Store { bundle, .. } => {
                 let verb = if bundle.is_forced { "Force" } else { "Store" };
                 write!(f, "{verb} a bundle of {}", bundle.writes.len())
             }

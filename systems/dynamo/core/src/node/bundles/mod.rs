@@ -47,9 +47,11 @@
 //!
 //! - The origin stages nothing in a partition until all members offer its last marker. It reads
 //!   that marker from its header, so it also waits after a restart.
-//! - An origin that is offered a marker of its staged bundle is an older copy, and drops it.
-//! - A replica ignores a forced bundle if it has a marker of it. A wiped one ignores it until it
-//!   has caught up with the other replica, and so has its markers again.
+//! - A replica that has a marker of a bundle says so. The origin is an older copy, and drops it.
+//! - A wiped replica ignores a forced bundle until it has caught up with the other replica, and so
+//!   has its markers again.
+//! - Markers move with their partitions. If the members have changed, an origin that has restarted
+//!   needs the verdicts of all, in its own view, before it forces its bundle.
 //!
 //! A replica thus stores an aborted bundle only if no other write has its dots, and it then is an
 //! ordinary forced one. Its client has been told to send the same writes again.
@@ -68,9 +70,8 @@
 //! - An origin that reaches no replica stays in doubt. It then refuses writes of the keys even with
 //!   W = 1. A replica that runs release 4 again counts as lost.
 //! - It also stays in doubt if one replica is wiped and the other is lost, until that returns or is
-//!   removed.
-//! - Markers do not protect a key if a replica runs on an older copy too, or if the origin's copy
-//!   is from before a change of the members.
+//!   removed. So does one that has restarted, if the members have changed and one of them is lost.
+//! - Two older copies are a write quorum that has forgotten. Markers protect no key from that.
 //! - A commit needs all keys in memory. After a restart, one damaged key at the origin keeps all of
 //!   them in doubt until its repair.
 //! - No member catches up with an origin whose bundle is late, so all outage markers stay.

@@ -229,9 +229,19 @@ impl Node {
     }
 
     /// Stores a bundle or refuses it, and tells its origin.
-    pub(super) fn judge_bundle(&mut self, origin: NodeId, bundle: &Bundle, out: &mut Out<Self>) {
-        if bundle.is_forced && self.may_be_aborted(origin, bundle) {
-            // The origin repeats it, until this node has caught up or has offered the marker.
+    pub(super) fn judge_bundle(
+        &mut self,
+        origin: NodeId,
+        bundle: &Bundle,
+        view: u64,
+        out: &mut Out<Self>,
+    ) {
+        let answer = |verdict| BundleMessage::Judged { bundle: bundle.number, verdict }.into();
+        if bundle.writes.iter().any(|write| self.store.has_abort_marker(write)) {
+            return out.send_durable(origin, answer(Verdict::Aborted));
+        }
+        if bundle.is_forced && self.may_lack_abort_marker(origin, bundle) {
+            // The origin repeats it, until this node has caught up.
             return;
         }
         let ticket = bundle.tickets.iter().find(|it| it.node == self.me).map(|it| it.number);
@@ -241,7 +251,9 @@ impl Node {
             _ if bundle.is_forced => Verdict::Stored,
             Some(watch) if watch.is_stored || self.is_intact(watch, bundle) => Verdict::Stored,
             Some(_) => Verdict::Refused,
-            None => Verdict::Forgotten,
+            None if view == self.ring.view() => Verdict::Forgotten,
+            // The origin may not know yet which members have the abort markers by now.
+            None => return,
         };
         let Watches { all, refused } = &mut self.bundles.watches;
         if let Some(watch) = all.get_mut(&origin).filter(|it| Some(it.ticket) == ticket) {
@@ -257,17 +269,14 @@ impl Node {
             // Harmless to forget: the origin repeats the bundle until it has a verdict.
             return out.send(origin, BundleMessage::Unfinished.into());
         }
-        out.send_durable(origin, BundleMessage::Judged { bundle: bundle.number, verdict }.into());
+        out.send_durable(origin, answer(verdict));
     }
 
-    /// Returns whether this node has an abort marker of a bundle, or may have lost one with its
-    /// disk. It cannot catch up with an origin whose bundle is late, and needs only the others.
-    fn may_be_aborted(&self, origin: NodeId, bundle: &Bundle) -> bool {
-        let has_caught_up = self.is_drained_except(origin);
-        bundle.writes.iter().any(|write| {
-            let is_complete = self.standing(write.state.key.place()).is_some();
-            self.store.has_abort_marker(write) || !(is_complete || has_caught_up)
-        })
+    /// Returns whether this node may have lost an abort marker of a bundle with its disk. It cannot
+    /// catch up with an origin whose bundle is late, and needs only the others.
+    fn may_lack_abort_marker(&self, origin: NodeId, bundle: &Bundle) -> bool {
+        let is_complete = |write: &BundledWrite| self.standing(write.state.key.place()).is_some();
+        !bundle.writes.iter().all(is_complete) && !self.is_drained_except(origin)
     }
 
     /// Returns whether the keys of a bundle are untouched, and as they were at their inspection.
