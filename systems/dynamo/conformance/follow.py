@@ -21,6 +21,7 @@ from differential import (
     normalise,
 )
 from servers import HOST, cluster, real_redis
+from slow_clock import slow_clock
 
 # The command that reads a whole key of each type.
 READS = {
@@ -107,6 +108,25 @@ def contents(port: int) -> dict[str, Any]:
     return found
 
 
+def check_slow_clock(program: str, source: int, target: int) -> None:
+    """Checks that no change arrives while the time of the cluster is ahead of the Redis'."""
+    endpoints = ["--endpoints", f"{HOST}:{target}"]
+    with slow_clock(source, lag_seconds=3600) as proxy:
+        command = [program, "follow", f"{HOST}:{proxy.port}", *endpoints]
+        refusal = subprocess.run(command, capture_output=True, check=False)
+        assert refusal.returncode != 0 and b"Correct the clocks" in refusal.stderr, refusal
+    with slow_clock(source, lag_seconds=3) as proxy:
+        flags = [f"{HOST}:{proxy.port}", *endpoints]
+        began = time.time()
+        with subprocess.Popen([program, "follow", *flags]) as follower:
+            try:
+                assert proxy.has_synchronized.wait(PATIENCE_SECONDS)
+                assert proxy.reported_seconds >= began - 0.001, began - proxy.reported_seconds
+            finally:
+                follower.kill()
+        subprocess.run([program, "take-over", "--force", *flags], check=True)
+
+
 def check(program: str, source: int, ports: list[int]) -> int:
     """Returns the number of keys that it has compared."""
     flags = [f"{HOST}:{source}", "--endpoints", ",".join(f"{HOST}:{port}" for port in ports)]
@@ -147,11 +167,11 @@ def check(program: str, source: int, ports: list[int]) -> int:
 
 def main() -> None:
     program, port, server = sys.argv[1:]
-    with (
-        cluster(program, int(port), "--consistent") as ports,
-        real_redis(server, int(port) + 30) as source,
-    ):
-        print(f"{check(program, source, ports)} keys are equal after the take-over")
+    with cluster(program, int(port), "--consistent") as ports:
+        with real_redis(server, int(port) + 30) as source:
+            check_slow_clock(program, source, ports[0])
+        with real_redis(server, int(port) + 30) as source:
+            print(f"{check(program, source, ports)} keys are equal after the take-over")
 
 
 if __name__ == "__main__":
