@@ -50,10 +50,11 @@ pub(super) struct Exchange {
     after_gap: Option<u64>,
     /// Whether the other has answered a survey.
     pub has_offered: bool,
-    /// Whether the offers are all of that member's in this node's view.
-    is_whole: bool,
-    /// Whether this node has had everything of such offers, since the other could be reached.
+    coverage: Coverage,
+    /// Whether this node has had everything of whole offers, since the other could be reached.
     is_drained: bool,
+    /// The same, except perhaps for a bundle that the other has staged.
+    has_applied_writes: bool,
     /// The last number that this node had used when it lost a member, until it has everything of a
     /// later survey. The other may have the last writes of that member.
     stale_round: Option<u64>,
@@ -70,6 +71,15 @@ pub(super) struct Exchange {
     seen: BTreeMap<Partition, VersionVector>,
     /// This node's vectors at the other's first offers, for the replicas that still lack them.
     missed: BTreeMap<Partition, VersionVector>,
+}
+
+/// What the offers of a member have of all that it holds for this node, in this node's view.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum Coverage {
+    #[default]
+    Partial,
+    AllButLateBundle,
+    Whole,
 }
 
 impl Exchange {
@@ -91,11 +101,13 @@ impl Exchange {
 
     /// Notes that this node has everything of the offers.
     fn end_round(&mut self) {
-        if self.is_whole {
+        let is_whole = self.coverage == Coverage::Whole;
+        self.has_applied_writes |= self.coverage != Coverage::Partial;
+        if is_whole {
             self.is_drained = true;
             self.fetched_time = self.surveyed_time;
         }
-        self.stale_round.take_if(|stale| self.is_whole && *stale < self.round);
+        self.stale_round.take_if(|stale| is_whole && *stale < self.round);
     }
 
     fn is_current(&self) -> bool {
@@ -109,8 +121,9 @@ impl Exchange {
 
     /// Ends an offer of which a key is missing, without a receipt and without its version vector.
     fn fall_behind(&mut self) {
-        self.is_whole = false;
+        self.coverage = Coverage::Partial;
         self.is_drained = false;
+        self.has_applied_writes = false;
         self.end_offer();
     }
 }
@@ -182,9 +195,9 @@ impl Node {
         self.exchanges.iter().all(|(node, exchange)| exchange.is_drained && self.can_reach(*node))
     }
 
-    /// Returns whether this node has caught up with all members, except perhaps one.
-    pub(super) fn is_drained_except(&self, member: NodeId) -> bool {
-        self.exchanges.iter().all(|(node, exchange)| exchange.is_drained || *node == member)
+    /// Returns whether this node has fetched what all members have applied, except perhaps one.
+    pub(super) fn has_fetched_from_all_but(&self, member: NodeId) -> bool {
+        self.exchanges.iter().all(|(node, it)| it.has_applied_writes || *node == member)
     }
 
     /// Returns whether the last offers of all members have a write. They are sent after a sync.
@@ -304,7 +317,13 @@ impl Node {
         exchange.forget_pull();
         exchange.offers = offers;
         exchange.round = round;
-        exchange.is_whole = view == self.ring.view();
+        exchange.coverage = if view == self.ring.view() {
+            Coverage::Whole
+        } else if view == !self.ring.view() {
+            Coverage::AllButLateBundle
+        } else {
+            Coverage::Partial
+        };
         let is_first = !core::mem::replace(&mut exchange.has_offered, true);
         // Otherwise the next tick fetches, and ends the round.
         let is_due = !exchange.is_current() || exchange.offers.is_empty();
@@ -391,7 +410,7 @@ impl Node {
         }
         let Some(page) = page.filter(|page| page.actor == offer.actor) else {
             // The other has dropped its replica.
-            exchange.is_whole = false;
+            exchange.coverage = Coverage::Partial;
             exchange.end_offer();
             return self.fetch(from, out);
         };

@@ -269,6 +269,31 @@ fn a_bundle_from_before_a_crash_is_forced_although_a_member_has_joined_since() {
     assert_eq!([get(&mut cluster, "a"), get(&mut cluster, "b")], ["1", "1"]);
 }
 
+#[test]
+fn three_origins_in_doubt_do_not_wait_for_each_other_after_a_join() {
+    let mut cluster = greeted_among(6);
+    let origins = Vec::from_iter(NodeId::first(3));
+    let names = |origin: &NodeId| Vec::from_iter((0..20).map(|index| format!("{origin}-{index}")));
+    cluster.delay = |message| (!is_store(message)).then_some(1);
+    // The first offers only greet the members.
+    for _ in 0..2 {
+        for origin in &origins {
+            let names = names(origin);
+            let names = Vec::from_iter(names.iter().map(String::as_str));
+            cluster.call(*origin, bundle_of(Consistency::default(), &names, "1"));
+        }
+        cluster.run(2 * STAGED);
+    }
+    origins.iter().for_each(|origin| cluster.restart(*origin));
+    invite(&mut cluster, 3..6);
+    cluster.delay = |_| Some(1);
+    cluster.run(4 * CALM);
+    for name in origins.iter().flat_map(names) {
+        assert_eq!(cluster.ask(ORIGIN, USUAL, &format!("get {name}")), "1");
+    }
+    cluster.heal();
+}
+
 /// Checks the value of a key once a read has merged all its replicas.
 #[track_caller]
 fn assert_heals_with(cluster: &mut Cluster, name: &str, value: &str) {

@@ -172,12 +172,14 @@ impl Node {
         out.send_durable(node, BundleMessage::Store { bundle, view: self.ring.view() }.into());
     }
 
-    /// Returns whether an inherited bundle was staged among other members than today's. Any member
-    /// may then be the only one with its abort marker.
+    /// Returns whether an inherited bundle was staged among other primaries than today's. Any
+    /// member may then be the only one with its abort marker.
     fn has_new_members(&self, doubt: &Doubt) -> bool {
         let replicas = doubt.bundle.tickets.iter().map(|ticket| &ticket.node);
         let is_active = |node: &NodeId| self.store.roster().stage(*node) == Some(Stage::Active);
-        let are_same = replicas.eq(self.exchanges.keys()) && self.exchanges.keys().all(is_active);
+        let are_same = replicas.eq(self.exchanges.keys())
+            && self.exchanges.keys().all(is_active)
+            && self.ring.replicas() == self.exchanges.len() + 1;
         doubt.is_inherited && !are_same
     }
 

@@ -272,11 +272,11 @@ impl Node {
         out.send_durable(origin, answer(verdict));
     }
 
-    /// Returns whether this node may have lost an abort marker of a bundle with its disk. It cannot
-    /// catch up with an origin whose bundle is late, and needs only the others.
+    /// Returns whether this node may have lost an abort marker of a bundle with its disk. The other
+    /// members may be in doubt too, so it must not wait for their bundles.
     fn may_lack_abort_marker(&self, origin: NodeId, bundle: &Bundle) -> bool {
         let is_complete = |write: &BundledWrite| self.standing(write.state.key.place()).is_some();
-        !bundle.writes.iter().all(is_complete) && !self.is_drained_except(origin)
+        !bundle.writes.iter().all(is_complete) && !self.has_fetched_from_all_but(origin)
     }
 
     /// Returns whether the keys of a bundle are untouched, and as they were at their inspection.
