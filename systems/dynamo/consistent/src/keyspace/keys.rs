@@ -399,7 +399,7 @@ impl Keyspace {
         self.notify(KeyEvent::EXPIRED, database, &name.bytes);
     }
 
-    fn notifications(&self) -> Notifications {
+    pub(super) fn notifications(&self) -> Notifications {
         let name = Name::new(Notifications::NAME.into());
         let slot = self.get(DATABASES, &name);
         slot.and_then(|it| Notifications::parse(it.value.string()?).ok()).unwrap_or_default()

@@ -8,6 +8,7 @@ mod expiries;
 mod fields;
 mod keys;
 mod listings;
+mod misses;
 mod notifications;
 mod prefetch;
 mod reading;

@@ -12,7 +12,7 @@ use dynamo_types::channels::{Publication, Space};
 use serde::{Deserialize, Serialize};
 
 /// The letters of the setting, in the order of their bits and of Redis' replies.
-const LETTERS: &[u8] = b"g$lshzxetdnKE";
+const LETTERS: &[u8] = b"g$lshzxetdnKEm";
 
 /// The classes for which `A` stands.
 const USUAL_CLASSES: &[u8] = b"g$lshzxetd";
@@ -44,6 +44,7 @@ pub enum Class {
     Expired = b'x',
     Evicted = b'e',
     New = b'n',
+    Miss = b'm',
 }
 
 impl KeyEvent {
@@ -52,6 +53,7 @@ impl KeyEvent {
     pub const DELETED: KeyEvent = Class::Generic.event("del");
     pub const EVICTED: KeyEvent = Class::Evicted.event("evicted");
     pub const NEW: KeyEvent = Class::New.event("new");
+    pub const MISS: KeyEvent = Class::Miss.event("keymiss");
 }
 
 impl Class {
@@ -70,9 +72,8 @@ impl Notifications {
         for letter in letters {
             chosen.letters |= match letter {
                 b'A' => bits(USUAL_CLASSES),
-                b'm' => return Err("the class m is not supported, because no log has the reads"),
                 _ if LETTERS.contains(letter) => bits(&[*letter]),
-                _ => return Err("Invalid event class character. Use 'Ag$lshzxeKEtdn'."),
+                _ => return Err("Invalid event class character. Use 'Ag$lshzxeKEtmdn'."),
             };
         }
         Ok(chosen)
@@ -82,6 +83,10 @@ impl Notifications {
     pub(super) fn are_on(self) -> bool {
         let channels = bits(b"KE");
         self.letters & channels != 0 && self.letters & !channels != 0
+    }
+
+    pub(super) fn has_class(self, class: Class) -> bool {
+        self.are_on() && self.has(&[class as u8])
     }
 
     /// Returns the messages for an event.

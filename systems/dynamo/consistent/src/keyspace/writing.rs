@@ -10,6 +10,7 @@ use dynamo_types::eviction::Usage;
 
 use super::changes::Changes;
 use super::keys::Keyspace;
+use super::notifications::KeyEvent;
 use super::reading::Reader;
 use super::slots::Name;
 use super::table::{Keyless, Known, look_up};
@@ -19,6 +20,11 @@ use crate::batch::Words;
 /// Executes any command at the time of the log. `SELECT` changes the database. `seed` decides only
 /// the random choices of reads.
 pub fn write(keyspace: &mut Keyspace, database: &mut u8, words: &[Bytes], seed: u64) -> Reply {
+    if keyspace.reports_misses() {
+        for key in keyspace.misses(*database, words) {
+            keyspace.notify(KeyEvent::MISS, *database, key);
+        }
+    }
     let known = match look_up(words) {
         Ok(known) if !known.is_read() => known,
         _ => return Reader::new(keyspace, 0, seed).read(database, words),

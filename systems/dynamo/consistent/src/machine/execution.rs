@@ -134,8 +134,14 @@ impl State {
         let mut replies = Replies::new(batch, &self.keyspace.limits);
         // A watched key must not have expired either.
         batch.watches.iter().for_each(|watch| _ = reader.version(watch.database, &watch.name));
+        let reports_misses = self.keyspace.reports_misses();
         for action in &batch.actions {
             let reply = match action {
+                Action::Command(words)
+                    if reports_misses && !self.keyspace.misses(database, words).is_empty() =>
+                {
+                    return None;
+                }
                 Action::Command(words) => reader.read(&mut database, words),
                 Action::Version(name) => reader.version(database, name),
                 Action::Script(..) => return None,

@@ -59,6 +59,10 @@ impl Host<'_> {
             return Reply::Error(NOT_UPGRADED.into());
         }
         if is_read(&words) {
+            let keyspace = &self.state.keyspace;
+            if keyspace.reports_misses() && !keyspace.misses(self.database, &words).is_empty() {
+                return self.record(Effect::Command(self.database, words));
+            }
             self.seed = self.seed.wrapping_add(1);
             return keyspace::write(
                 &mut self.state.keyspace,

@@ -87,10 +87,28 @@ fn each_type_has_its_events() {
 }
 
 #[test]
+fn a_read_of_a_missing_key_at_one_node_is_published_at_another() {
+    let cluster = Cluster::prepared(PROGRAM, 3, &["--consistent"], |_| {});
+    let mut client = Connection::new(&cluster, 0);
+    client.expect(&[("config set notify-keyspace-events Kgm", "OK"), ("set here 1", "OK")]);
+    let mut subscriber = subscribe(&cluster, 1, "__keyspace@*");
+    for (command, messages) in [
+        ("get here\r\nget a", "a keymiss"),
+        ("mget a here b", "a keymiss, b keymiss"),
+        ("eval_ro \"return redis.call('exists', 'c')\" 0", "c keymiss"),
+        ("incr d\r\ngetdel e\r\nsunionstore d f", "e keymiss, f keymiss, d del"),
+    ] {
+        client.send(command);
+        command.lines().for_each(|_| _ = client.receive());
+        assert_receives(&mut subscriber, messages);
+    }
+}
+
+#[test]
 fn events_that_are_not_published_cannot_be_switched_on() {
     let leaderless = cluster(1, &[]);
     let consistent = Cluster::prepared(PROGRAM, 1, &["--consistent"], |_| {});
-    for (cluster, letters, why) in [(leaderless, "Ex", "--consistent"), (consistent, "Em", "reads")]
+    for (cluster, letters, why) in [(leaderless, "Ex", "--consistent"), (consistent, "Eq", "class")]
     {
         let mut client = Connection::new(&cluster, 0);
         let reply = client.ask(&format!("config set notify-keyspace-events {letters}"));
