@@ -138,7 +138,9 @@ def check(program: str, source: int, ports: list[int]) -> int:
     follower = subprocess.Popen([program, "follow", *flags])
     try:
         wait_for_progress(source, ports[1])
-        assert Connection(ports[1], 2).call([["set", "a", "1"]])[0][1].startswith("READONLY")
+        replies = Connection(ports[1], 2).call([["dbsize"], ["set", "a", "1"], ["dbsize"]])
+        assert [kind for kind, _ in replies] == [":", "-", ":"], replies
+        assert replies[1][1].startswith("READONLY")
         for port, kind in ((ports[0], "normal"), (source, "replica")):
             Connection(port, 2).call([["client", "kill", "type", kind]])
             wait_for_progress(source, ports[1])

@@ -91,6 +91,7 @@ impl<'a> Client<'a> {
         let front = self.caller.front;
         front.hub.leave(&self.profile);
         front.monitors.remove(self.profile.id);
+        self.profile.details().is_monitor = false;
         let patience = self.caller.patience.clone();
         self.caller = Caller::new(front, patience, self.caller.turn, self.profile.clone());
         self.version = Version::Resp2;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use dynamo::connection::blocking;
 use dynamo::connection::errors::too_large;
 use dynamo_types::Reply;
-use dynamo_types::commands::{error, is};
+use dynamo_types::commands::{database, error, is};
 
 use super::blocking::Blocked;
 use super::client::{Client, ReplyMode, Transaction};
@@ -158,12 +158,19 @@ async fn finish(client: &mut Client<'_>, transaction: Transaction) -> Reply {
         }
     }
     let began = Instant::now();
+    let first_database = client.caller.database;
     let reply = commit(client, transaction).await;
     let Reply::Array(replies) = &reply else { return reply };
     let share = began.elapsed() / commands.len().max(1) as u32;
+    // A monitor shows each command with the database that it has run in.
+    let last_database = std::mem::replace(&mut client.caller.database, first_database);
     for ((_, words), reply) in commands.iter().zip(replies) {
+        if is(&words[0], "select") && !reply.is_error() {
+            client.caller.database = database(&words[1]).expect("The command has succeeded.");
+        }
         client.record(words, reply, share);
     }
+    client.caller.database = last_database;
     reply
 }
 

@@ -66,6 +66,14 @@ pub fn action(known: Known, mut words: Words) -> Result<Action, Reply> {
     Ok(Action::Command(words))
 }
 
+fn may_write(action: &Action) -> bool {
+    match action {
+        Action::Command(words) => !is_read(words),
+        Action::Version(_) => false,
+        _ => true,
+    }
+}
+
 impl Caller<'_> {
     /// Executes one command.
     pub async fn run_replicated(&self, known: Known, words: Words) -> Reply {
@@ -77,9 +85,20 @@ impl Caller<'_> {
 
     /// Executes the first commands of a pipeline, at least one, and returns their replies.
     pub async fn run_pipeline(&self, actions: &[Action]) -> Vec<Reply> {
-        let batch = Batch::new(self.database, actions.to_vec());
-        let replies = match self.send(batch).await {
+        let send = |actions: &[Action]| self.send(Batch::new(self.database, actions.to_vec()));
+        let replies = match send(actions).await {
             Ok(replies) => replies,
+            // A cluster that follows a Redis has run nothing, and refuses only the writes.
+            Err(Reply::Error(text)) if text.starts_with("READONLY ") => {
+                let begins_with_write = may_write(&actions[0]);
+                let is_alike = |action: &&Action| may_write(action) == begins_with_write;
+                let count = actions.iter().take_while(is_alike).count();
+                if begins_with_write {
+                    vec![Reply::Error(text); count]
+                } else {
+                    send(&actions[..count]).await.unwrap_or_else(|error| vec![error; count])
+                }
+            }
             Err(error) => vec![error; actions.len()],
         };
         for (action, reply) in actions.iter().zip(&replies) {
@@ -163,11 +182,6 @@ impl Caller<'_> {
                 *rights = self.rights();
             }
         }
-        let may_write = |action: &Action| match action {
-            Action::Command(words) => !is_read(words),
-            Action::Version(_) => false,
-            _ => true,
-        };
         let writes = batch.actions.iter().any(may_write);
         let added = self.following.borrow_mut().as_mut().map_or(0, |it| it.guard(&mut batch));
         let bytes = batch.bytes();

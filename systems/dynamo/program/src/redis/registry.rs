@@ -43,6 +43,7 @@ pub struct Details {
     pub user: Arc<User>,
     pub topics: Topics,
     pub blockage: Option<Blockage>,
+    pub is_monitor: bool,
     pub activity: Activity,
     pub buffers: Buffers,
 }
@@ -119,6 +120,7 @@ impl Profile {
             user,
             topics: Topics::default(),
             blockage: None,
+            is_monitor: false,
             activity,
             buffers: Buffers::default(),
         };
@@ -174,6 +176,7 @@ impl Details {
 
     fn flags(&self) -> String {
         let flags = [
+            ('O', self.is_monitor),
             ('P', !self.topics.is_empty()),
             ('x', self.activity.transaction.is_some()),
             ('b', self.blockage.is_some()),

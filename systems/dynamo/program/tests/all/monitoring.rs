@@ -44,6 +44,14 @@ fn a_monitor_sees_the_commands_of_others_but_no_password() {
         let line = monitor.receive();
         assert!(line.contains(" [3 127.0.0.1:") && line.ends_with(&format!("] {words}")), "{line}");
     }
+    client.expect(&[("multi", "OK"), ("get a", "QUEUED"), ("select 4", "QUEUED"), ("exec", "[")]);
+    for database in [3, 3, 4, 4] {
+        let line = monitor.receive();
+        assert!(line.contains(&format!(" [{database} 127.0.0.1:")), "{line}");
+    }
+    assert!(client.ask("client list").contains(" flags=O "));
+    client.expect(&[("select 3", "OK")]);
+    monitor.receive();
     monitor.expect(&[("reset", "RESET")]);
     client.expect(&[("get a", "x")]);
     monitor.expect(&[("ping", "PONG")]);

@@ -26,6 +26,7 @@ impl Monitors {
     /// Executes `MONITOR`.
     pub fn add(&self, profile: &Arc<Profile>) -> Reply {
         self.remove(profile.id);
+        profile.details().is_monitor = true;
         let mut all = lock(&self.all);
         all.push(profile.clone());
         self.has_any.store(true, Ordering::Relaxed);
