@@ -199,6 +199,8 @@ impl<P: Served> EventLoop<P> {
     fn iterate(&mut self) -> Result<(), Error> {
         let mut poll_events = Events::with_capacity(MAX_POLL_EVENTS);
         let (mut messages, mut requests) = (Vec::new(), Vec::new());
+        // As in the simulator, a process can tell its starts apart by their times.
+        self.read_clock();
         self.host.step(Step::Start, &mut self.out, &mut self.environment);
         self.flush(false)?;
         while self.exit.is_none() && self.stop_at.is_none_or(|at| self.environment.now < at) {

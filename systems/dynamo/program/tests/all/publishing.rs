@@ -85,3 +85,17 @@ fn subscriptions_that_arrive_together_take_effect_together() {
         assert_eq!(subscriber.receive(), "[message c99 found]");
     }
 }
+
+#[test]
+fn a_node_that_has_had_many_subscribers_takes_a_new_one_after_a_restart() {
+    let mut cluster = testkit::Cluster::prepared(crate::PROGRAM, 1, &["--consistent"], |_| {});
+    let mut subscriber = Connection::new(&cluster, 0);
+    for number in 0..20 {
+        subscriber.expect(&[(&format!("subscribe channel{number}"), "[subscribe")]);
+    }
+    cluster.kill(0);
+    cluster.restart(0).unwrap();
+    let mut subscriber = Connection::new(&cluster, 0);
+    subscriber.wait_for("set a 1", "OK");
+    subscriber.expect(&[("subscribe news", "[subscribe news 1]")]);
+}
