@@ -4,6 +4,7 @@ Usage: follow.py PROGRAM FIRST_PORT REDIS_SERVER
 """
 
 import json
+import os
 import random
 import re
 import subprocess
@@ -20,8 +21,8 @@ from differential import (
     draw,
     normalise,
 )
+from disguise import disguise
 from servers import HOST, cluster, real_redis
-from slow_clock import slow_clock
 
 # The command that reads a whole key of each type.
 READS = {
@@ -108,14 +109,20 @@ def contents(port: int) -> dict[str, Any]:
     return found
 
 
-def check_slow_clock(program: str, source: int, target: int) -> None:
-    """Checks that no change arrives while the time of the cluster is ahead of the Redis'."""
+def check_early_expiries(program: str, source: int, target: int) -> None:
+    """Checks that no change arrives whose keys would expire earlier than at the Redis."""
     endpoints = ["--endpoints", f"{HOST}:{target}"]
-    with slow_clock(source, lag_seconds=3600) as proxy:
-        command = [program, "follow", f"{HOST}:{proxy.port}", *endpoints]
-        refusal = subprocess.run(command, capture_output=True, check=False)
-        assert refusal.returncode != 0 and b"Correct the clocks" in refusal.stderr, refusal
-    with slow_clock(source, lag_seconds=3) as proxy:
+    for unfit, advice in (
+        (disguise(source, lag_seconds=3600), b"Correct the clocks"),
+        (disguise(source, is_old=True), b"Upgrade it"),
+    ):
+        with unfit as proxy:
+            command = [program, "follow", f"{HOST}:{proxy.port}", *endpoints]
+            refusal = subprocess.run(
+                command, capture_output=True, check=False, timeout=PATIENCE_SECONDS
+            )
+            assert refusal.returncode != 0 and advice in refusal.stderr, refusal
+    with disguise(source, lag_seconds=3) as proxy:
         flags = [f"{HOST}:{proxy.port}", *endpoints]
         began = time.time()
         with subprocess.Popen([program, "follow", *flags]) as follower:
@@ -152,6 +159,8 @@ def check(program: str, source: int, ports: list[int]) -> int:
         session = Connection(ports[2], 2).call([["select", "5"], ["get", "session"]])[1]
         assert session == ("$", b"alive"), session
         assert b"sync_full:1\r" in control.call([["info", "stats"]])[0][1], "a second snapshot"
+        folder = control.call([["config", "get", "dir"]])[0][1][1][1]
+        assert not os.listdir(folder), "a Redis that stores nothing has written a file"
         wait_for_clock(source, ports[2])
         subprocess.run([program, "take-over", *flags], check=True)
         assert follower.wait(PATIENCE_SECONDS) == 0 and refused.wait(PATIENCE_SECONDS)
@@ -171,7 +180,7 @@ def main() -> None:
     program, port, server = sys.argv[1:]
     with cluster(program, int(port), "--consistent") as ports:
         with real_redis(server, int(port) + 30) as source:
-            check_slow_clock(program, source, ports[0])
+            check_early_expiries(program, source, ports[0])
         with real_redis(server, int(port) + 30) as source:
             print(f"{check(program, source, ports)} keys are equal after the take-over")
 

@@ -84,7 +84,9 @@ pub fn check(file: &File) -> io::Result<Contents> {
         Ok(())
     });
     match (result, foreign) {
-        (Err(why), Some(key)) => Err(io::Error::other(format!("{why}. {key}"))),
+        (Err(why), Some(key)) => {
+            Err(io::Error::other(format!("{}. {key}", why.to_string().trim_end_matches('.'))))
+        }
         (result, _) => result.map(|()| contents),
     }
 }

@@ -83,6 +83,7 @@ impl Follow {
             return Ok(());
         }
         let mut observer = Observer::connect(&self.source)?;
+        observer.check_version()?;
         clock_lead(&mut target, &mut observer)?;
         if stored == Stored::Nothing {
             target.check_empty()?;

@@ -10,6 +10,9 @@ use super::source::Source;
 use crate::backup::cluster::strings;
 use crate::backup::login::{Link, receive};
 
+/// The first major version of Redis that replicates every expiry as a time of day.
+const OLDEST_VERSION: u32 = 7;
+
 pub struct Observer<'a> {
     source: &'a Source,
     link: Link,
@@ -49,6 +52,21 @@ impl<'a> Observer<'a> {
             })
         };
         Ok(parse().ok_or_else(|| self.source.blame(&"it reports no state of replication"))?)
+    }
+
+    /// Fails for a Redis that replicates times to live, which would begin anew in the cluster.
+    pub fn check_version(&mut self) -> Result<(), End> {
+        let info = self.ask(&[b"INFO", b"server"])?.concat();
+        let version = info.lines().find_map(|line| line.strip_prefix("redis_version:"));
+        let major = version.and_then(|it| it.split('.').next()?.parse::<u32>().ok());
+        if major.is_some_and(|major| major >= OLDEST_VERSION) {
+            return Ok(());
+        }
+        let why = format!(
+            "it is older than Redis {OLDEST_VERSION}, so keys would expire early. Upgrade it, or \
+             move its data with `redis-cli --rdb` and `restore`"
+        );
+        Err(End::Lasting(self.source.blame(&why).to_string()))
     }
 
     /// Changes a setting, and returns its earlier value.

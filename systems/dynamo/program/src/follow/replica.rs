@@ -3,6 +3,7 @@
 //! A thread reads them, so that Redis neither buffers them nor misses its acknowledgements while
 //! the cluster loads the snapshot.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -27,6 +28,9 @@ use crate::backup::login::{Link, receive};
 
 /// The time between two acknowledgements, as in Redis.
 const ACKNOWLEDGEMENT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time between two looks at the cluster's position, while a `WAIT` at Redis depends on it.
+const WAIT_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The silence after which Redis counts as lost: its own `repl-timeout`.
 const MAX_SILENCE: Duration = Duration::from_secs(60);
@@ -72,7 +76,8 @@ impl Replica {
         let runtime = runtime().map_err(io::Error::from)?;
         let mut link = runtime.block_on(source.connect())?;
         // This shows that the user may replicate, before the cluster changes.
-        link.send(&[b"REPLCONF", b"capa", b"psync2"]);
+        // Without `eof`, even a Redis that stores nothing would write its snapshot to a file.
+        link.send(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
         runtime.block_on(receive(&mut link)).map_err(|why| source.blame(&why))?;
         prepare()?;
         let beginning = runtime.block_on(synchronize(&mut link, known));
@@ -81,7 +86,9 @@ impl Replica {
         shared.received.store(start.offset, Relaxed);
         shared.written.store(start.offset, Relaxed);
         let (sender, changes) = mpsc::channel();
-        let reader = Reader { link, position: start.clone(), sender, shared: shared.clone() };
+        let position = start.clone();
+        let reader =
+            Reader { link, position, asked: VecDeque::new(), sender, shared: shared.clone() };
         let source = source.clone();
         thread::Builder::new()
             .name("replica".into())
@@ -106,6 +113,8 @@ impl Replica {
 struct Reader {
     link: Link,
     position: Position,
+    /// The offsets at which Redis has asked for an acknowledgement that it has not got.
+    asked: VecDeque<u64>,
     sender: Sender<Changes>,
     shared: Arc<Shared>,
 }
@@ -131,7 +140,13 @@ impl Reader {
         let mut heard = Instant::now();
         while Arc::strong_count(&self.shared) > 1 {
             let written = self.shared.written.load(Relaxed);
-            if acknowledged.is_none_or(|time| time.elapsed() >= ACKNOWLEDGEMENT_INTERVAL) {
+            let answered = self.asked.partition_point(|offset| *offset <= written);
+            self.asked.drain(..answered);
+            let patience =
+                if self.asked.is_empty() { ACKNOWLEDGEMENT_INTERVAL } else { WAIT_INTERVAL };
+            if answered > 0
+                || acknowledged.is_none_or(|time| time.elapsed() >= ACKNOWLEDGEMENT_INTERVAL)
+            {
                 acknowledged = Some(Instant::now());
                 self.link.send(&[b"REPLCONF", b"ACK", written.to_string().as_bytes()]);
                 self.link.flush().await?;
@@ -139,8 +154,7 @@ impl Reader {
             if self.position.offset - written > MAX_WAITING_BYTES {
                 sleep(ACKNOWLEDGEMENT_INTERVAL / 10).await;
                 heard = Instant::now();
-            } else if timeout(ACKNOWLEDGEMENT_INTERVAL, self.link.stream().fill_buf()).await.is_ok()
-            {
+            } else if timeout(patience, self.link.stream().fill_buf()).await.is_ok() {
                 let words =
                     timeout(MAX_SILENCE, self.read_atom()).await.map_err(io::Error::from)??;
                 heard = Instant::now();
@@ -173,7 +187,8 @@ impl Reader {
                     self.position.database = number.ok_or_else(|| End::Lasting(why.into()))?;
                 }
                 "function" => print_notice("skipping a change of Redis' functions"),
-                "ping" | "replconf" => {}
+                "replconf" => self.asked.push_back(self.position.offset),
+                "ping" => {}
                 _ => {
                     let number = self.position.database;
                     if selected.replace(number) != Some(number) {
@@ -234,22 +249,37 @@ async fn synchronize(link: &mut Link, known: Option<&Position>) -> io::Result<Be
     }
 }
 
-/// Copies the snapshot to a temporary file.
+/// Copies the snapshot to a temporary file. It has a length, or ends with a mark.
 async fn download(link: &mut Link) -> io::Result<File> {
     let line = read_line(link).await?;
-    let length = line.strip_prefix('$').and_then(|length| length.parse::<usize>().ok());
-    let mut left = length.ok_or_else(|| io::Error::other(format!("it sends {line} for a file")))?;
+    let mark = line.strip_prefix("$EOF:").map(str::as_bytes);
+    let length = match mark {
+        Some(_) => Some(usize::MAX),
+        None => line.strip_prefix('$').and_then(|length| length.parse().ok()),
+    };
+    let length = length.ok_or_else(|| io::Error::other(format!("it sends {line} for a file")))?;
+    let local = |why| io::Error::other(format!("its snapshot, in a temporary file: {why}"));
     let mut file = tempfile::tempfile()?;
-    while left > 0 {
+    let mut copied = 0;
+    let mut tail = Vec::new();
+    while copied < length {
         let arrived = timeout(MAX_SILENCE, link.stream().fill_buf()).await??;
-        let count = arrived.len().min(left);
+        let count = arrived.len().min(length - copied);
         if count == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(io::Error::other("it has given up its snapshot. Its log says why"));
         }
-        let local = |why| io::Error::other(format!("its snapshot, in a temporary file: {why}"));
         file.write_all(&arrived[..count]).map_err(local)?;
+        copied += count;
+        if let Some(mark) = mark {
+            tail.extend_from_slice(&arrived[..count]);
+            tail.drain(..tail.len().saturating_sub(mark.len()));
+        }
         link.stream().consume(count);
-        left -= count;
+        // Nothing follows the mark until the first acknowledgement.
+        if mark == Some(&tail) {
+            file.set_len((copied - tail.len()) as u64).map_err(local)?;
+            break;
+        }
     }
     Ok(file)
 }

@@ -52,9 +52,13 @@ impl TakeOver {
         let mut target = Target::connect(&self.cluster)?;
         match target.read()? {
             Stored::Nothing => Err(End::Lasting("the cluster follows no Redis".into())),
-            Stored::Loading(_) | Stored::Failed if !self.force => {
+            Stored::Loading(_) if !self.force => {
                 Err(End::Lasting("the cluster has not loaded its snapshot yet".into()))
             }
+            Stored::Failed if !self.force => Err(End::Lasting(format!(
+                "the cluster could not repeat a write, and lacks all later ones. {}",
+                End::WAY_OUT
+            ))),
             Stored::At(position) if !self.force => self.fence_and_free(&mut target, &position),
             Stored::At(_) => free(&mut target, None),
             Stored::Loading(_) | Stored::Failed => {

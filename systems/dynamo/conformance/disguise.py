@@ -1,4 +1,4 @@
-"""A proxy that makes the clock of a Redis seem slow."""
+"""A proxy that makes a Redis seem old, or its clock slow."""
 
 import re
 import socket
@@ -13,11 +13,12 @@ TIME_REPLY = re.compile(rb"\*2\r\n\$10\r\n(\d{10})\r\n\$\d\r\n(\d+)\r\n")
 
 
 @dataclass
-class SlowClock:
+class Disguise:
     """What a client has seen and done through the proxy."""
 
     port: int
     lag_seconds: int
+    is_old: bool
     # The last reply to TIME before a request for the changes.
     reported_seconds: float = 0
     has_synchronized: threading.Event = field(default_factory=threading.Event)
@@ -27,6 +28,8 @@ class SlowClock:
             while data := sender.recv(1 << 16):
                 if b"PSYNC" in data:
                     self.has_synchronized.set()
+                if self.is_old:
+                    data = re.sub(rb"redis_version:\d", b"redis_version:6", data)
                 if reply := TIME_REPLY.fullmatch(data):
                     seconds = int(reply[1]) - self.lag_seconds
                     data = data.replace(reply[1], str(seconds).encode())
@@ -45,9 +48,9 @@ class SlowClock:
 
 
 @contextmanager
-def slow_clock(redis: int, lag_seconds: int) -> Iterator[SlowClock]:
+def disguise(redis: int, lag_seconds: int = 0, is_old: bool = False) -> Iterator[Disguise]:
     """Runs the proxy in front of a Redis' port."""
     with socket.create_server((HOST, 0)) as listener:
-        proxy = SlowClock(listener.getsockname()[1], lag_seconds)
+        proxy = Disguise(listener.getsockname()[1], lag_seconds, is_old)
         threading.Thread(target=proxy.serve, args=[listener, redis], daemon=True).start()
         yield proxy
