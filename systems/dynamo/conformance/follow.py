@@ -139,6 +139,8 @@ def check(program: str, source: int, ports: list[int]) -> int:
     flags = [f"{HOST}:{source}", "--endpoints", ",".join(f"{HOST}:{port}" for port in ports)]
     control = Connection(source, 2)
     control.call([["config", "set", "repl-diskless-sync-delay", "0"]])
+    # Only some formats of a snapshot can hold this. Redis 7.0 refuses the command.
+    control.call([["hsetex", "in-snapshot", "ex", "3600", "fields", "1", "field", "value"]])
     refused = threading.Event()
     threading.Thread(target=write, args=[source, refused], daemon=True).start()
     wait_for_progress(source, source)

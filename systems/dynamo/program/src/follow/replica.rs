@@ -35,8 +35,13 @@ const WAIT_INTERVAL: Duration = Duration::from_millis(2);
 /// The silence after which Redis counts as lost: its own `repl-timeout`.
 const MAX_SILENCE: Duration = Duration::from_secs(60);
 
+/// The latest version of Valkey whose snapshots the program reads.
+const LATEST_VALKEY: &str = "9.1.0";
+
 /// The bytes of changes that may wait in memory. Further ones wait in Redis.
 const MAX_WAITING_BYTES: u64 = 256 << 20;
+
+const NO_SNAPSHOT: &str = "it has closed the connection instead of a snapshot. Its log says why";
 
 /// The way to the thread that reads from Redis.
 pub struct Replica {
@@ -79,6 +84,9 @@ impl Replica {
         // Without `eof`, even a Redis that stores nothing would write its snapshot to a file.
         link.send(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
         runtime.block_on(receive(&mut link)).map_err(|why| source.blame(&why))?;
+        // Redis refuses this. Valkey would otherwise use a format without fields that expire.
+        link.send(&[b"REPLCONF", b"version", LATEST_VALKEY.as_bytes()]);
+        _ = runtime.block_on(receive(&mut link));
         prepare()?;
         let beginning = runtime.block_on(synchronize(&mut link, known));
         let (start, snapshot) = beginning.map_err(|why| source.blame(&why))?;
@@ -266,7 +274,7 @@ async fn download(link: &mut Link) -> io::Result<File> {
         let arrived = timeout(MAX_SILENCE, link.stream().fill_buf()).await??;
         let count = arrived.len().min(length - copied);
         if count == 0 {
-            return Err(io::Error::other("it has given up its snapshot. Its log says why"));
+            return Err(io::Error::other(NO_SNAPSHOT));
         }
         file.write_all(&arrived[..count]).map_err(local)?;
         copied += count;
@@ -289,7 +297,7 @@ async fn read_line(link: &mut Link) -> io::Result<String> {
     let mut line = String::new();
     while line.trim().is_empty() {
         if timeout(MAX_SILENCE, link.stream().read_line(&mut line)).await?? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(io::Error::other(NO_SNAPSHOT));
         }
     }
     Ok(line.trim().into())

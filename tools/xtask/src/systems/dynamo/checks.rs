@@ -24,6 +24,9 @@ const EXPORTER: &str = "prometheus-redis-exporter";
 /// The package of a Redis whose fields expire.
 const CURRENT_SERVER: &str = "redis-server=8.8.0";
 
+/// The package of a Valkey whose snapshots have a format of their own.
+const CURRENT_VALKEY: &str = "valkey-server=9.1.0";
+
 /// The parts of the suite.
 const PARTS: [&str; 3] = ["differential", "tcl", "applications"];
 
@@ -118,7 +121,11 @@ fn fields(program: &Path) -> Result<()> {
     };
     let mut comparison = script("python3".into(), "differential", program)?;
     comparison.arg(&server).args(["3000", "1", "--fields"]).run()?;
-    script("python3".into(), "follow", program)?.arg(server).run()
+    let valkey = install::conda("valkey-server", CURRENT_VALKEY)?;
+    for source in [server, valkey] {
+        script("python3".into(), "follow", program)?.arg(source).run()?;
+    }
+    Ok(())
 }
 
 /// Installs the applications with these names, or else all, and returns the command that runs them.
