@@ -161,8 +161,8 @@ def check(program: str, source: int, ports: list[int]) -> int:
         session = Connection(ports[2], 2).call([["select", "5"], ["get", "session"]])[1]
         assert session == ("$", b"alive"), session
         assert b"sync_full:1\r" in control.call([["info", "stats"]])[0][1], "a second snapshot"
-        folder = control.call([["config", "get", "dir"]])[0][1][1][1]
-        assert not os.listdir(folder), "a Redis that stores nothing has written a file"
+        directory = control.call([["config", "get", "dir"]])[0][1][1][1]
+        assert not os.listdir(directory), "a Redis that stores nothing has written a file"
         wait_for_clock(source, ports[2])
         subprocess.run([program, "take-over", *flags], check=True)
         assert follower.wait(PATIENCE_SECONDS) == 0 and refused.wait(PATIENCE_SECONDS)

@@ -1,6 +1,6 @@
 //! The notifications of class `m`: reads of keys that do not exist.
 //!
-//! Each node derives its messages from the log. So while somebody may listen, such a read is logged.
+//! Each node derives its messages from the log. So such a read is logged if somebody listens.
 
 use alloc::vec::Vec;
 
@@ -37,6 +37,9 @@ fn read_keys(words: &[Bytes]) -> Vec<&Bytes> {
         "getdel" | "getex" | "getset" | "pfmerge" => keys.collect(),
         "xack" | "xautoclaim" | "xclaim" | "xreadgroup" => keys.collect(),
         "set" if words[3..].iter().any(|word| is(word, "get")) => keys.collect(),
+        "bitfield" if !words[2..].iter().any(|it| is(it, "set") || is(it, "incrby")) => {
+            keys.collect()
+        }
         "copy" | "sort" | "georadius" | "georadiusbymember" => keys.take(1).collect(),
         "restore" => Vec::new(),
         name if name == "bitop" || name.ends_with("store") => keys.skip(1).collect(),

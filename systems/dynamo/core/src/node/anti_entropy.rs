@@ -82,6 +82,11 @@ enum Coverage {
     Whole,
 }
 
+/// Marks the view of offers that lack a late bundle. Release 4 takes it for another view.
+fn late(view: u64) -> u64 {
+    !view
+}
+
 impl Exchange {
     fn forget_pull(&mut self) {
         self.place = None;
@@ -280,7 +285,7 @@ impl Node {
         let wanted = self.store.replicas().iter().filter(|(at, _)| self.ring.is_primary(to, **at));
         let offers = wanted.map(|(partition, replica)| offer(*partition, replica)).collect();
         // No offer has the staged writes. Offers from another view do not count as whole.
-        let view = if self.has_late_bundle() { !self.ring.view() } else { self.ring.view() };
+        let view = if self.has_late_bundle() { late(self.ring.view()) } else { self.ring.view() };
         out.send_durable(to, Message::Offers { round, view, offers });
     }
 
@@ -319,7 +324,7 @@ impl Node {
         exchange.round = round;
         exchange.coverage = if view == self.ring.view() {
             Coverage::Whole
-        } else if view == !self.ring.view() {
+        } else if view == late(self.ring.view()) {
             Coverage::AllButLateBundle
         } else {
             Coverage::Partial
