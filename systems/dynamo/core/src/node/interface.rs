@@ -74,6 +74,8 @@ pub struct Census {
     pub databases: Vec<(u8, u64, u64, u64)>,
     /// The expired keys whose deletion it has begun since its start.
     pub expired: u64,
+    /// Whether it reaches enough members for a write with the default W.
+    pub has_quorum: bool,
 }
 
 /// A cluster as one node sees it.

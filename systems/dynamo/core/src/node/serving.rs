@@ -132,7 +132,7 @@ impl Node {
         }
     }
 
-    fn reaches_write_quorum(&self) -> bool {
+    pub(super) fn reaches_write_quorum(&self) -> bool {
         let reachable = self.store.roster().active().filter(|(node, _)| self.can_reach(*node));
         reachable.count() >= usize::from(self.settings.consistency.write).min(self.ring.replicas())
     }

@@ -55,6 +55,7 @@ impl Node {
         Census {
             databases: totals.into_iter().map(describe).collect(),
             expired: self.usage.expired,
+            has_quorum: self.reaches_write_quorum(),
         }
     }
 }

@@ -62,6 +62,13 @@ impl Cluster {
             && self.status().time_without_leader().is_some_and(|it| it >= CUT_OFF_TIME)
     }
 
+    /// Returns whether this node has no leader by design, and cannot write with its default W.
+    pub async fn lacks_quorum(&self) -> bool {
+        let Cluster::Leaderless(node) = self else { return false };
+        let reply = node.call(leaderless::Call::Census, 0).await;
+        matches!(reply, Ok(leaderless::Reply::Census(census)) if !census.has_quorum)
+    }
+
     /// Sets a string in the servers' own database of a consistent cluster.
     pub(super) async fn store_setting(
         &self,

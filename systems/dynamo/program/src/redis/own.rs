@@ -11,17 +11,17 @@ use super::monitoring::{config, info, latency};
 use super::table::Known;
 use super::{acl, clients, extensions, keyspace, publishing, scripts, sentinel, server, snapshot};
 
-/// The reply to `PING` without a leader. Probes know its code from Redis' replicas.
-const CUT_OFF: &str = "MASTERDOWN This node reaches no leader. Use another node.";
+/// The reply to `PING` without a quorum. Probes know its code from Redis' replicas.
+const CUT_OFF: &str = "MASTERDOWN This node reaches no quorum. Use another node.";
 
 /// The reply to `HELLO` then. With any other code, redis-py would not ask its next sentinel.
-const AWAY: &str = "LOADING This node reaches no leader. Use another node.";
+const AWAY: &str = "LOADING This node reaches no quorum. Use another node.";
 
 /// Executes a command of the server's own table.
 pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[Bytes]) -> Reply {
     let caller = &client.caller;
     let result = match (name, arguments) {
-        ("ping", _) if caller.front.cluster.is_cut_off() => Err(Reply::Error(CUT_OFF.into())),
+        ("ping", _) if sentinel::is_unfit(caller.front) => Err(Reply::Error(CUT_OFF.into())),
         ("ping", [] | [_]) if client.only_listens() => {
             Ok(Reply::bulks(["pong".into(), arguments.first().cloned().unwrap_or_default()]))
         }

@@ -51,9 +51,7 @@ impl Port {
             }
         }
         let front = Arc::new(Front::new(cluster, options, config));
-        if front.cluster.is_consistent() {
-            tokio::spawn(sentinel::watch(Arc::downgrade(&front)));
-        }
+        tokio::spawn(sentinel::watch(Arc::downgrade(&front)));
         let config = Arc::new(config.clone());
         Port { front, config, threads: ClientThreads::start(threads, STACK_BYTES), departures }
     }

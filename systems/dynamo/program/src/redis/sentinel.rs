@@ -40,14 +40,18 @@ const REPLICA_CHANNEL: &str = "+slave";
 /// The time between two looks at the leader.
 const INTERVAL: Duration = Duration::from_millis(50);
 
-const NO_QUORUM: &str = "NOQUORUM This node reaches no majority of its cluster.";
+/// The time between two looks at the quorum of a leaderless node, which cost more.
+const QUORUM_INTERVAL: Duration = Duration::from_millis(250);
+
+const NO_QUORUM: &str = "NOQUORUM This node reaches too few members of its cluster.";
 
 /// What a node needs to be a sentinel.
 pub struct Sentinel {
     me: NodeId,
     /// The names by which clients ask for the cluster.
     names: Vec<String>,
-    /// Whether this node has stored [`Census::SENTINEL_KEY`], or is doing so.
+    /// Whether this node has stored [`Census::SENTINEL_KEY`], or is doing so. A leaderless one
+    /// names only itself, and so stores nothing.
     has_noted_clients: Arc<AtomicBool>,
     is_evacuated: AtomicBool,
     /// The last leader that a client may have heard of.
@@ -88,7 +92,7 @@ impl Sentinel {
 
     /// Lets all nodes know that their clients can find another one.
     fn note_clients(&self, cluster: &Cluster) {
-        if cluster.is_consistent() && !self.has_noted_clients.swap(true, Ordering::Relaxed) {
+        if !self.has_noted_clients.swap(true, Ordering::Relaxed) && cluster.is_consistent() {
             let cluster = cluster.clone();
             let has_noted = self.has_noted_clients.clone();
             tokio::spawn(async move {
@@ -156,13 +160,14 @@ pub async fn watch(front: Weak<Front>) {
         if front.cluster.status().leader().is_some_and(|leader| Some(leader) != announced) {
             View::of(&front).await;
         }
-        let is_evacuated = front.cluster.is_cut_off() && has_sentinel_clients(&front.cluster).await;
+        let is_evacuated = must_evacuate(&front).await;
         let was_evacuated = front.sentinel.is_evacuated.swap(is_evacuated, Ordering::Relaxed);
         if is_evacuated && !was_evacuated {
             close_connections(&front);
         }
+        let interval = if front.cluster.is_consistent() { INTERVAL } else { QUORUM_INTERVAL };
         drop(front);
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(interval).await;
     }
 }
 
@@ -186,9 +191,21 @@ fn announce(front: &Front, leader: &Server) {
     }
 }
 
-async fn has_sentinel_clients(cluster: &Cluster) -> bool {
-    let Cluster::Consistent(node) = cluster else { return false };
+/// Returns whether this node is cut off, and may have clients that can find another one.
+async fn must_evacuate(Front { cluster, sentinel, .. }: &Front) -> bool {
+    let Cluster::Consistent(node) = cluster else {
+        return sentinel.has_noted_clients.load(Ordering::Relaxed) && cluster.lacks_quorum().await;
+    };
+    if !cluster.is_cut_off() {
+        return false;
+    }
     matches!(node.call(Call::Census, 0).await, Ok(Response::Census(it)) if it.has_sentinel_clients)
+}
+
+/// Returns whether this node must fail health checks. A leaderless one can still serve smaller
+/// quorums, so it does that only for Sentinel's clients.
+pub fn is_unfit(front: &Front) -> bool {
+    front.cluster.is_cut_off() || front.sentinel.is_evacuated()
 }
 
 /// Ends all connections, as Sentinel does at a former master. Some clients ask again only then.
@@ -197,7 +214,7 @@ fn close_connections(front: &Front) {
     open.iter().for_each(|profile| profile.mailbox.abort());
     tracing::warn!(
         event = "failover",
-        "closing {} connections, so that their clients find a node with a leader",
+        "closing {} connections, so that their clients find a node with a quorum",
         open.len()
     );
 }
@@ -217,8 +234,11 @@ impl View {
         let usable = |node: NodeId| servers.iter().find(|it| it.node == node && it.is_connected);
         // During an election, this node holds commands back until there is a leader.
         let has_majority = 2 * servers.iter().filter(|it| it.is_connected).count() > members.len();
-        let may_serve =
-            !front.cluster.is_consistent() || has_majority && !front.cluster.is_cut_off();
+        let may_serve = if front.cluster.is_consistent() {
+            has_majority && !front.cluster.is_cut_off()
+        } else {
+            !front.cluster.lacks_quorum().await
+        };
         let own = if may_serve { usable(me) } else { None };
         let leader = status.leader().and_then(usable);
         if let Some(leader) = leader {

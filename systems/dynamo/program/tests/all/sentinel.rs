@@ -71,6 +71,33 @@ fn a_node_without_a_majority_fails_health_checks_and_sends_sentinels_clients_awa
 }
 
 #[test]
+fn a_leaderless_node_without_a_quorum_sends_only_sentinels_clients_away() {
+    for uses_sentinel in [false, true] {
+        let mut cluster = cluster(3, &[]);
+        let mut client = Connection::new(&cluster, 0);
+        if uses_sentinel {
+            wait_for("a master", || master(&cluster, &mut client));
+        }
+        cluster.kill(1);
+        cluster.kill(2);
+        if uses_sentinel {
+            assert_eq!(client.receive(), "closed");
+            client = Connection::new(&cluster, 0);
+            client.expect(&[("ping", "MASTERDOWN"), ("role", "[slave"), ("hello 3", "LOADING")]);
+        } else {
+            client.wait_for("set a 1", "NOREPLICAS");
+            client.expect(&[("ping", "PONG"), ("dynamo.consistency r 1 w 1", "")]);
+            client.expect(&[("set a 1", "OK")]);
+        }
+        client.expect(&[("sentinel ckquorum mymaster", "NOQUORUM")]);
+        assert_eq!(master(&cluster, &mut client), None);
+        cluster.restart(1).unwrap();
+        client.wait_for("ping", "PONG");
+        wait_for("a master", || master(&cluster, &mut client));
+    }
+}
+
+#[test]
 fn a_leaderless_node_names_itself_under_its_own_names() {
     let cluster = cluster(1, &["--sentinel-name=cache", "--sentinel-name=jobs"]);
     Connection::new(&cluster, 0).expect(&[

@@ -16,6 +16,7 @@ use crate::redis::cluster::Census;
 use crate::redis::front::Front;
 use crate::redis::mailbox::lock;
 use crate::redis::registry::Socket;
+use crate::redis::sentinel::is_unfit;
 
 /// The name of each section, whether it comes without being asked for, and its writer.
 type Section = (&'static str, bool, fn(&Facts<'_>, &mut Lines));
@@ -100,7 +101,7 @@ fn join(sections: impl Iterator<Item = String>) -> Reply {
 /// Executes `ROLE`. Every node takes writes, unless it is cut off. It then looks like a replica
 /// that has lost its master.
 pub fn role(front: &Front) -> Reply {
-    if front.cluster.is_cut_off() {
+    if is_unfit(front) {
         let [role, host, state] = ["slave", "?", "connect"].map(|it| Reply::Bulk(it.into()));
         return Reply::Array(vec![role, host, Reply::Integer(0), state, Reply::Integer(-1)]);
     }
@@ -230,7 +231,7 @@ fn stats(Facts { front, census, report, .. }: &Facts<'_>, lines: &mut Lines) {
 
 fn replication(Facts { front, report, .. }: &Facts<'_>, lines: &mut Lines) {
     let status = front.cluster.status();
-    if front.cluster.is_cut_off() {
+    if is_unfit(front) {
         lines.add("role", "slave");
         lines.add("master_link_status", "down");
     } else {
