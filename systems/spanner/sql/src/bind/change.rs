@@ -40,6 +40,7 @@ impl Binder<'_> {
         let alias = Alias { name, columns: Vec::new() };
         let rules = self.rules(&to.table)?;
         self.footprint.takes_locks = true;
+        self.footprint.is_shared_write |= !self.catalog.is_temporary(&to.table.properties);
         self.with(&change.with)?;
         let target = (&to, &rules);
         let mut parts = match &change.kind {

@@ -17,6 +17,8 @@ impl Binder<'_> {
         is_only: bool,
         lock: Option<RowLock>,
     ) -> Result<Source> {
+        self.footprint.is_shared_write |=
+            lock.is_some() && !self.catalog.is_temporary(&table.properties);
         let family = if is_only { None } else { self.family(table)? };
         let mut indexes = self.index_rules(table)?;
         let mut definitions = table.indexes.iter();

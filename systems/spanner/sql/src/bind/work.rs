@@ -67,6 +67,7 @@ impl Binder<'_> {
                 let is_definition = matches!(statement, Statement::Define(..));
                 self.footprint.takes_locks =
                     is_definition || matches!(statement, Statement::CopyIn(..));
+                self.footprint.is_shared_write = is_definition;
                 self.footprint.reads_catalog = !is_definition;
                 BoundStatement::direct(None)
             }

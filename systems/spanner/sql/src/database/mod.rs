@@ -82,7 +82,7 @@ impl Database {
     /// Runs one round of [`Self::keep_statistics`].
     #[doc(hidden)]
     pub async fn refresh_statistics(&self) {
-        self.statistics.refresh(&*self.map, &self.snapshot().catalog).await;
+        self.statistics.refresh(&self.store).await;
     }
 
     #[inline(never)]

@@ -52,6 +52,8 @@ pub struct Footprint {
     pub reads_catalog: bool,
     pub has_system_table: bool,
     pub takes_locks: bool,
+    /// Whether it changes or locks more than the rows of temporary tables.
+    pub is_shared_write: bool,
     /// Whether it may run a function, a procedure or a trigger of a user.
     pub calls_routines: bool,
     pub calls_volatile_routine: bool,

@@ -44,7 +44,7 @@ impl SessionState {
         }
         let database = self.database.clone();
         for table in tables.iter().filter(|it| !it.is_partitioned()) {
-            let scan = sample_table(&*database.map, self.transaction.id.session, table);
+            let scan = sample_table(&database, self.transaction.id.session, table);
             match self.transaction.race(Box::pin(scan)).await? {
                 Ok(sampled) => database.statistics.record(table.oid, sampled, database.map.now()),
                 Err(error) => self.warn_of_skipped(table, &error.message),

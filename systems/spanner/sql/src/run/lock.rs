@@ -161,8 +161,9 @@ impl Context {
                 _ => oids.extend(family(self.namespace().find_table(name)?.oid)),
             }
         }
-        if self.is_read_only && mode == TableLock::AccessShare {
-            // A snapshot keeps its tables without a lock.
+        oids.retain(|oid| catalog.properties(*oid).is_none_or(|it| !catalog.is_temporary(it)));
+        if oids.is_empty() || self.is_read_only && mode == TableLock::AccessShare {
+            // No other session uses a temporary table, and a snapshot keeps its tables anyway.
             return Ok(());
         } else if self.is_read_only {
             fail!(READ_ONLY, "cannot execute LOCK TABLE in a read-only transaction");

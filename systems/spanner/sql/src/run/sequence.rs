@@ -138,14 +138,13 @@ impl SessionState {
             fail!(WRONG_OBJECT, "the relation with OID {oid} is not a sequence");
         };
         self.check_sequence_right(name, &sequence)?;
-        let value = match (name, arguments) {
-            ("currval" | "lastval", _) => {
-                return self.sequences.returned.current.get(&oid).copied().ok_or_else(undefined);
-            }
-            _ if self.is_read_only => {
-                fail!(READ_ONLY, "cannot execute {name}() in a read-only transaction")
-            }
-            (_, [_, Value::Int(value), rest @ ..]) => {
+        if matches!(name, "currval" | "lastval") {
+            return self.sequences.returned.current.get(&oid).copied().ok_or_else(undefined);
+        }
+        let is_shared = !self.transaction.snapshot.catalog.is_temporary(&sequence.properties);
+        self.check_may_write(format_args!("{name}()"), is_shared)?;
+        let value = match arguments {
+            [_, Value::Int(value), rest @ ..] => {
                 if !(sequence.min..=sequence.max).contains(value) {
                     fail!(
                         OUT_OF_RANGE,
@@ -235,8 +234,11 @@ impl SessionState {
     /// Makes sure that the transaction does not commit after a restart that it does not know.
     async fn guard(&mut self, sequence: &Sequence) -> Result<()> {
         let transaction = &mut self.transaction;
-        let is_own =
-            transaction.base.as_ref().is_some_and(|it| !it.relations.contains_key(&sequence.oid));
+        let is_own = transaction.snapshot.catalog.is_temporary(&sequence.properties)
+            || transaction
+                .base
+                .as_ref()
+                .is_some_and(|it| !it.relations.contains_key(&sequence.oid));
         if !is_own && !transaction.is_final_reader() && !transaction.guarded.contains(&sequence.oid)
         {
             transaction.begin_writing()?;

@@ -146,6 +146,7 @@ impl Session {
             // A rollback to a savepoint may have released the locks of some reads.
             Box::pin(self.context.transaction.lock_reads()).await?;
         }
+        self.context.transaction.place_temporary_rows().await?;
         match self.context.transaction.commit().await? {
             Ok(None) => {}
             Ok(Some(time)) => {
@@ -164,6 +165,7 @@ impl Session {
             Box::pin(release(self.context.advisory.roll_back(0))).await;
         }
         self.close(true);
+        self.database.free_dropped_rows();
         Ok(())
     }
 

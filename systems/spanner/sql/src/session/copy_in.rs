@@ -23,6 +23,8 @@ impl Session {
     ) -> Result<usize> {
         let visible = self.context.update_names();
         let table = visible.find_table(name)?.clone();
+        let is_shared = !visible.catalog.is_temporary(&table.properties);
+        self.context.check_may_write("this statement", is_shared)?;
         let relation = Relation::Table(table.clone());
         visible.check_relation(visible.scope.role, &relation, &[privilege::INSERT])?;
         if Binder::new(&visible, &self.context.environment).obeys_policies(&table)? {

@@ -15,6 +15,7 @@ use super::control::Block;
 use super::output::Output;
 use super::portal::{Portal, Running};
 use crate::Message;
+use crate::catalog::Relation;
 use crate::copy::{Format, binary};
 use crate::logical::Action;
 use crate::plan::Work;
@@ -251,7 +252,7 @@ impl Session {
                 transaction.begin_snapshot(true).await?;
                 transaction.begin_writing()?;
             }
-            _ => {}
+            _ => transaction.begin_snapshot(may_write).await?,
         }
         Ok(())
     }
@@ -288,8 +289,10 @@ impl Session {
     /// stop an outdated plan before the statement ends.
     async fn current_plan(&mut self, portal: &Portal, is_single: bool) -> Result<Arc<Compiled>> {
         let compiled = self.compile_portal(portal)?;
+        let is_temporary = |it: &Relation| compiled.catalog.is_temporary(it.properties());
         let needs_lease = compiled.has_user_types
             || compiled.has_unfenced_call
+            || compiled.footprint.relations.iter().any(is_temporary)
             || !compiled.footprint.relations.is_empty() && !self.context.has_fenced_names();
         let transaction = &mut self.context.transaction;
         if compiled.footprint.has_system_table {
@@ -328,10 +331,11 @@ impl Session {
         }
         let parameters = portal.arguments.values(&compiled, &self.context.environment)?;
         let may_write = self.may_write_later(is_single);
+        if compiled.footprint.takes_locks {
+            self.context.check_may_write("this statement", compiled.footprint.is_shared_write)?;
+        }
         let transaction = &mut self.context.state.transaction;
-        if compiled.footprint.takes_locks && self.context.state.is_read_only {
-            fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
-        } else if compiled.footprint.takes_locks {
+        if compiled.footprint.takes_locks && !self.context.state.is_read_only {
             transaction.begin_snapshot(true).await?;
             transaction.begin_writing()?;
         } else if compiled.footprint.calls_routines {

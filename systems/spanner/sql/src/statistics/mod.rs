@@ -20,8 +20,8 @@ use std::time::Duration;
 pub use sample::{ColumnStatistics, TableStatistics, sample_table};
 use spanner_keys::Timestamp;
 
-use crate::Map;
 use crate::catalog::Catalog;
+use crate::store::Store;
 use crate::sync::lock;
 
 /// The time between two searches for tables whose statistics are due.
@@ -82,11 +82,13 @@ impl Statistics {
     }
 
     /// Scans the tables that plans have asked for and that are due, and forgets dropped ones.
-    pub async fn refresh(&self, map: &dyn Map, catalog: &Catalog) {
+    pub async fn refresh(&self, database: &Store) {
+        let catalog = &database.snapshot().catalog;
+        let map = &database.map;
         for oid in self.take_due(catalog, map.now()) {
             let Ok(table) = catalog.table(oid) else { continue };
             // After a failure, a plan asks again.
-            if let Ok(statistics) = sample_table(map, 0, table).await {
+            if let Ok(statistics) = sample_table(database, 0, table).await {
                 self.record(oid, statistics, map.now());
             }
         }

@@ -3,13 +3,13 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
 
-use spanner_keys::{Page, Read, Request, Response, Scan, SessionNumber, Span, Timestamp, View};
+use spanner_keys::{Page, Read, Request, Response, Scan, SessionNumber, Timestamp, View};
 use spanner_values::stored::{Pointer, has_pointers, split_row};
 use spanner_values::{Result, Value, fail};
 
 use crate::Map;
 use crate::catalog::{Table, index_prefix};
-use crate::store::{PAGE_ROWS, prefix_span, refusal_error, within};
+use crate::store::{PAGE_ROWS, Store, prefix_span, refusal_error, within};
 
 /// The most rows of a sample. It has at least about half as many, or the whole table.
 const MAX_SAMPLE_ROWS: usize = 8192;
@@ -51,14 +51,21 @@ struct Sample {
 
 /// Scans the committed rows of a table. It takes no lock and holds no snapshot.
 pub async fn sample_table(
-    map: &dyn Map,
+    database: &Store,
     session: SessionNumber,
     table: &Table,
 ) -> Result<TableStatistics> {
     let mut sample = Sample { width: table.columns.len(), level: 0, rows: Vec::new(), total: 0 };
     let mut rest = Some(prefix_span(&index_prefix(table.oid, 0)));
+    let owner = database.owner_of_rows(table.oid);
+    let map = &*database.map;
     while let Some(span) = rest {
-        let page = read_page(map, session, span).await?;
+        let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
+        let read = Read::Scan(scan);
+        let page = match owner.as_ref().and_then(|it| it.rows.read(&read)) {
+            Some(page) => page,
+            None => read_page(map, session, read).await?,
+        };
         for (key, value) in &page.rows {
             sample.offer(table, key, value)?;
         }
@@ -124,13 +131,12 @@ impl Sample {
     }
 }
 
-async fn read_page(map: &dyn Map, session: SessionNumber, span: Span) -> Result<Page> {
-    let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
+async fn read_page(map: &dyn Map, session: SessionNumber, read: Read) -> Result<Page> {
     // Rows decode under any definition of their table, so no fence concerns this read.
     let request = Request::Read {
         view: View::Unlocked(session, None),
         known: Timestamp(u64::MAX),
-        reads: vec![Read::Scan(scan)],
+        reads: vec![read],
     };
     match within(map, PAGE_TIMEOUT, map.call(request)).await {
         Some(Ok(Response::Read { mut pages, .. })) => Ok(pages.pop().unwrap_or_default()),

@@ -14,6 +14,7 @@ use spanner_values::stored::{Pointer, has_pointers, split_row};
 
 use super::buffer::Command;
 use super::errors::refusal_error;
+use super::reads::Access;
 use super::transaction::{Mode, Transaction};
 use crate::INDEX_PREFIX_BYTES;
 use crate::catalog::index_prefix;
@@ -95,8 +96,11 @@ impl Transaction {
         let mut value = Vec::new();
         for keys in keys.chunks(CALL_CHUNKS.min(self.page_rows())) {
             let reads = keys.iter().cloned().map(Read::Get).collect();
-            let call = self.call_read(view, self.snapshot.known, reads);
-            let (_, pages) = call.await?.map_err(refusal_error)?;
+            let pages = if self.database.login.rows.has(&keys[0]) {
+                self.read(reads, Access::Latest).await?
+            } else {
+                self.call_read(view, self.snapshot.known, reads).await?.map_err(refusal_error)?.1
+            };
             for page in pages {
                 let Some((_, chunk)) = page.rows.first() else { return Ok(None) };
                 value.extend_from_slice(chunk);

@@ -38,6 +38,10 @@ impl Transaction {
             let mut writes = self.catalog_writes();
             let changes_catalog = !writes.is_empty();
             self.buffer.append_to(&mut writes);
+            let own = match self.split_commit(&mut writes) {
+                Ok(own) => own,
+                Err(refusal) => return Ok(Err(refusal)),
+            };
             if let Some(slot) = &slot {
                 slot.append_to(self.pending.notifications(), &mut writes);
             }
@@ -45,6 +49,7 @@ impl Transaction {
             let has_writes = has_runs || !writes.is_empty();
             let had_locks = self.has_locks;
             if !has_writes && !had_locks {
+                own.apply(&self.database);
                 return Ok(Ok(None));
             }
             let outcome = if has_runs {
@@ -56,6 +61,7 @@ impl Transaction {
             self.turn = None;
             match outcome {
                 Ok(Response::Committed(known)) => {
+                    own.apply(&self.database);
                     if changes_catalog {
                         assert!(had_locks, "A change of the catalog commits under its lock.");
                         self.database
@@ -74,6 +80,9 @@ impl Transaction {
                 // A transaction that has locked nothing can simply try again.
                 Err(Refusal::Aborted(_) | Refusal::Deadlock) if !had_locks => {
                     self.pause(Duration::from_millis(1)).await?
+                }
+                Err(Refusal::Unknown(reason)) if !own.is_empty() => {
+                    return Ok(Err(self.settle_unknown_outcome(reason, has_writes)));
                 }
                 Err(refusal) => return Ok(Err(refusal)),
             }

@@ -50,6 +50,11 @@ pub fn prefix_span(prefix: &[u8]) -> Span {
     Span { start: Bytes::copy_from_slice(prefix), end: after_prefix(prefix) }
 }
 
+/// Returns the OID of the relation that a key belongs to.
+pub(super) fn oid_of(key: &[u8]) -> u32 {
+    key.first_chunk().map_or(0, |it| u32::from_be_bytes(*it))
+}
+
 impl Transaction {
     /// Returns the most rows or keys of one call or batch.
     pub fn page_rows(&self) -> usize {
@@ -145,18 +150,19 @@ impl Transaction {
     }
 
     /// Returns whether a replica may summarize the rest of a scan. It would not see the buffered
-    /// writes, and a read that is to be repeated or compared needs its rows.
+    /// writes or the session's rows, and a read that is to be repeated or compared needs its rows.
     pub fn may_summarize(&self, scan: &Scan) -> bool {
         self.log.is_none()
             && !self.logs_marked_reads()
             && self.listing.is_none()
             && !scan.is_reversed
             && !self.buffer.may_have_writes_in(&scan.span)
+            && !self.database.login.rows.has(&scan.span.start)
     }
 
     fn refuse_skipped(&self, tried: &[Read], pages: &[Page]) -> Result<()> {
         if let Some((read, _)) = tried.iter().zip(pages).find(|(read, it)| it.is_skipped(read)) {
-            let oid = read.span().start.first_chunk().map_or(0, |it| u32::from_be_bytes(*it));
+            let oid = oid_of(&read.span().start);
             return Err(row_is_locked(&self.snapshot.catalog.table(oid)?.name));
         }
         Ok(())

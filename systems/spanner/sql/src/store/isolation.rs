@@ -86,6 +86,7 @@ impl Transaction {
 
     /// Makes the transaction read a time that its client has named, or else the present.
     pub fn read_at(&mut self, time: Option<Timestamp>) {
+        self.reads_past = time.is_some();
         if let Some(time) = time {
             self.mode = Mode::At(time);
             // The catalog of that time is read when the first name is not found.

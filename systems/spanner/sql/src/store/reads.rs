@@ -47,7 +47,11 @@ impl From<Lock> for Access {
 
 impl Transaction {
     /// Reads in one call, and keeps the result in one state with all that the transaction has seen.
-    pub(super) async fn read(&mut self, reads: Vec<Read>, access: Access) -> Result<Vec<Page>> {
+    pub(super) async fn read_from_map(
+        &mut self,
+        reads: Vec<Read>,
+        access: Access,
+    ) -> Result<Vec<Page>> {
         if matches!(access, Access::Locked(_) | Access::Present(_) | Access::Tried(_)) {
             self.mark_before_explicit_lock().await?;
         }

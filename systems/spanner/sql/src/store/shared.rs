@@ -99,6 +99,8 @@ pub struct Sizes {
     pub row_bytes: usize,
     /// The bytes of each chunk of such a value.
     pub chunk_bytes: usize,
+    /// The memory of a session's temporary tables, unless that follows from the [`Limits`].
+    pub session_bytes: Option<usize>,
 }
 
 impl Default for Sizes {
@@ -118,6 +120,7 @@ impl Default for Sizes {
             part_keys: PART_KEYS,
             row_bytes: ROW_BYTES,
             chunk_bytes: CHUNK_BYTES,
+            session_bytes: None,
         }
     }
 }
@@ -147,6 +150,8 @@ pub struct Shared {
     signals: Mutex<Vec<Weak<Signal>>>,
     last_age: Mutex<Timestamp>,
     pub(crate) memory: Arc<AtomicUsize>,
+    /// The part of that memory that holds the rows of temporary tables.
+    pub(super) session_memory: Arc<AtomicUsize>,
     last_row: AtomicU64,
     /// Tells this process's row identifiers from those of any other.
     instance: u64,
@@ -168,6 +173,7 @@ impl Store {
             signals: Mutex::default(),
             last_age: Mutex::default(),
             memory: Arc::default(),
+            session_memory: Arc::default(),
             last_row: AtomicU64::new(0),
         });
         Store { shared, login: Arc::default() }

@@ -20,7 +20,7 @@ use bytes::Bytes;
 use spanner_keys::{Page, Read, Scan, Span, Timestamp};
 use spanner_values::Result;
 
-use super::cursor::prefix_span;
+use super::cursor::{oid_of, prefix_span};
 use super::errors::concurrent_update;
 use super::locks::removal_lock;
 use super::read_log::{ReadLog, passed_keys};
@@ -71,7 +71,7 @@ impl SkippingReads {
 
     /// Returns whether a key belongs to a scanned table.
     fn has_scanned(&self, key: &[u8]) -> bool {
-        self.tables.contains(&table_of(key))
+        self.tables.contains(&oid_of(key))
     }
 
     fn may_depend_on_scans(&self, written: &Bytes) -> bool {
@@ -80,7 +80,7 @@ impl SkippingReads {
     }
 
     fn is_other_row(&self, key: &Bytes) -> bool {
-        let table = table_of(key);
+        let table = oid_of(key);
         // The key lock of a row follows its key.
         let candidate = self.candidates.range::<Bytes, _>(..=key).next_back();
         table >= FIRST_OID
@@ -232,10 +232,6 @@ fn until_last_candidate(span: Span, is_reversed: bool, range: &RangeInclusive<&B
     }
     let last = Bytes::clone(range.end());
     Span { start: span.start, end: Some(span.end.map_or(last.clone(), |end| end.min(last))) }
-}
-
-fn table_of(key: &[u8]) -> u32 {
-    key.first_chunk().map_or(0, |it| u32::from_be_bytes(*it))
 }
 
 fn index_of(key: &[u8]) -> &[u8] {

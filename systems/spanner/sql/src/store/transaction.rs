@@ -70,6 +70,8 @@ pub struct Transaction {
     pub assigned_id: Option<i64>,
     pub isolation: Isolation,
     pub mode: Mode,
+    /// Whether its client has named the time that it reads.
+    pub reads_past: bool,
     /// The time of the statement's reads with [`Access::Statement`](super::Access::Statement).
     pub statement_time: Option<Timestamp>,
     /// Whether the statement's queries have met a write of this transaction.
@@ -116,6 +118,8 @@ pub struct Transaction {
     /// rollback, and the batches of another index with the number would wait for it forever.
     pub staged_indexes: Vec<(u32, u8)>,
     pub buffer: Buffer,
+    /// The temporary relations that it has created, and whose keys its commit leaves in the session.
+    pub(super) new_in_session: Vec<u32>,
     /// Whether it has decoded a row with pointers. Until then, it changes no row that has chunks.
     pub has_met_pointers: bool,
     pub pending: Pending,
@@ -142,6 +146,7 @@ impl Transaction {
             assigned_id: None,
             isolation: Isolation::Serializable,
             mode: Mode::Locking,
+            reads_past: false,
             statement_time: None,
             has_met_own_write: false,
             locks_confirmed_at: None,
@@ -167,6 +172,7 @@ impl Transaction {
             gated: Vec::new(),
             staged_indexes: Vec::new(),
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
+            new_in_session: Vec::new(),
             has_met_pointers: false,
             pending: Pending::new(database),
             is_replay: false,

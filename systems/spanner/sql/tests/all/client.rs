@@ -21,6 +21,8 @@ pub struct TestMap {
     pub inner: MemoryMap,
     pub files: Option<Box<dyn TemporaryFiles>>,
     pub calls: AtomicUsize,
+    /// The number of reads that take locks.
+    pub locking_reads: AtomicUsize,
     /// The microseconds that pass between two readings of the clock.
     pub step: AtomicU64,
     nodes: AtomicUsize,
@@ -54,6 +56,9 @@ pub struct TestMap {
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
+        if matches!(&request, Request::Read { view, .. } if view.locker().is_some()) {
+            self.locking_reads.fetch_add(1, SeqCst);
+        }
         if self.is_down.load(SeqCst) {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }

@@ -24,5 +24,6 @@ mod schema;
 mod sequences;
 mod spilling;
 mod tables;
+mod temporary;
 mod transactions;
 mod updates_by_key;

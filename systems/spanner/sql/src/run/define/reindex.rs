@@ -60,6 +60,7 @@ impl Context {
         self.check_deferred(true).await?;
         self.deferred = Default::default();
         self.transaction.lock_catalog_for_commit().await?;
+        self.transaction.place_temporary_rows().await?;
         self.transaction.commit().await?.map(drop).map_err(refusal_error)
     }
 

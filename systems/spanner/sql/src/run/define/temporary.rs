@@ -1,9 +1,10 @@
 //! The temporary schema of a session, and the effects of a commit on its tables.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::sync::Arc;
 
-use spanner_values::{Error, Result};
+use spanner_values::{Error, Result, fail};
 
 use crate::catalog::{Kind, Object, OnCommit, Properties, Relation, SUPERUSER, Table, privilege};
 use crate::run::{Context, SessionState};
@@ -88,6 +89,15 @@ impl Context {
 }
 
 impl SessionState {
+    /// Fails in a read-only transaction, unless that reads the present and the write is to a
+    /// temporary relation.
+    pub fn check_may_write(&self, action: impl Display, is_shared: bool) -> Result<()> {
+        if self.is_read_only && (is_shared || self.transaction.reads_past) {
+            fail!(READ_ONLY, "cannot execute {action} in a read-only transaction");
+        }
+        Ok(())
+    }
+
     /// Returns the session's temporary schema, which this may create.
     pub(super) fn temporary_schema(&mut self) -> Result<u32> {
         self.check_database_right(privilege::TEMPORARY)?;

@@ -80,6 +80,7 @@ impl Context {
         }
         if plan.footprint.takes_locks {
             self.begin_nested_write().await?;
+            self.check_may_write("this statement", plan.footprint.is_shared_write)?;
         }
         let mut frame =
             Frame::of(&self.database, &plan.physical, &plan.footprint, nested.parameters);
@@ -209,7 +210,8 @@ impl Context {
         if self.routines.is_stable {
             return Err(not_volatile());
         } else if self.is_read_only {
-            fail!(READ_ONLY, "cannot execute this statement in a read-only transaction");
+            // Only its plan shows whether it may run.
+            return Ok(());
         } else if !self.transaction.is_writer {
             Box::pin(self.transaction.begin_snapshot(true)).await?;
         }

@@ -1,0 +1,386 @@
+//! The committed keys of a session's temporary tables and sequences, in its own memory.
+//!
+//! A transaction buffers its writes as for any table, so savepoints, retries and cursors need
+//! nothing more. Only its last steps differ: a read of such keys makes no call, and a commit applies
+//! their writes here once the map has committed the others. One session runs one transaction, so
+//! these keys need no locks and no versions. If the outcome of such a commit is unknown, the session
+//! ends, because either state of its rows could disagree with the map.
+//!
+//! A relation is either here or in the map, with all its keys. It moves to the map, and stays there,
+//! before a commit for which the memory has no room. A session's files would be the alternative, but
+//! they would need compaction, which the map has already. The move copies only committed keys that no
+//! other session reads, so it is right whether or not that commit follows.
+//!
+//! A read here meets no fence. So each plan with a temporary relation checks the catalog's version.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+
+use bytes::Bytes;
+use spanner_keys::{Page, Read, Refusal, Scan, Span, Write, successor};
+use spanner_values::{Result, error, fail};
+
+use super::cursor::oid_of;
+use super::definitions::related_change;
+use super::runs::Found;
+use super::{Access, Budget, Store, Transaction, prefix_span, refusal_error};
+use crate::catalog::Relation;
+use crate::login::Login;
+use crate::sync::lock;
+
+/// One session keeps at most this part of its node's memory: 128 MiB of the default 4 GiB.
+const SESSION_DIVISOR: usize = 32;
+
+/// All sessions together keep at most this part, so that idle ones starve no statement.
+const NODE_DIVISOR: usize = 8;
+
+/// The memory of an entry beside its key and value: two handles of 32 bytes in a tree that is half
+/// full, and two allocations with a header each.
+const ENTRY_BYTES: usize = 160;
+
+/// The bytes after which a page, or a batch of a move, takes no further entry.
+const BATCH_BYTES: usize = 1 << 20;
+
+/// The relations whose keys a session has, by their OIDs.
+#[derive(Default)]
+pub struct SessionRows(Mutex<BTreeMap<u32, Keys>>);
+
+/// The keys of one relation.
+struct Keys {
+    entries: BTreeMap<Bytes, Bytes>,
+    /// Their memory, as a part of the node's.
+    memory: Budget,
+    /// The same memory, as a part of that of all sessions' rows.
+    share: Budget,
+}
+
+/// The part of a commit that stays in the session.
+#[derive(Default)]
+pub(super) struct SessionCommit {
+    created: Vec<u32>,
+    writes: Vec<Write>,
+}
+
+impl SessionRows {
+    /// Returns whether it has the relation of a key.
+    pub fn has(&self, key: &[u8]) -> bool {
+        lock(&self.0).contains_key(&oid_of(key))
+    }
+
+    /// Returns the page of a read, unless its relation is in the map. It ignores a scan's filter,
+    /// which the reader tests again.
+    pub fn read(&self, read: &Read) -> Option<Page> {
+        let relations = lock(&self.0);
+        let keys = relations.get(&oid_of(first_key(read)))?;
+        Some(match read {
+            Read::Get(key) => {
+                let entry = keys.entries.get(key).map(|value| (key.clone(), value.clone()));
+                Page { rows: Vec::from_iter(entry), rest: None }
+            }
+            Read::Scan(scan) => keys.scan(scan),
+        })
+    }
+
+    fn has_none_of(&self, reads: &[Read]) -> bool {
+        let relations = lock(&self.0);
+        !reads.iter().any(|read| relations.contains_key(&oid_of(first_key(read))))
+    }
+}
+
+impl Store {
+    /// Returns the session of this node that has the keys of a relation.
+    pub fn owner_of_rows(&self, oid: u32) -> Option<Arc<Login>> {
+        let logins = lock(&self.temporary_schemas);
+        logins.values().filter_map(|it| it.upgrade()).find(|it| it.rows.has(&oid.to_be_bytes()))
+    }
+
+    /// Frees the keys of the relations that are dropped or discarded. It follows a commit.
+    pub fn free_dropped_rows(&self) {
+        let mut relations = lock(&self.login.rows.0);
+        if relations.is_empty() {
+            return;
+        }
+        let catalog = self.snapshot().catalog;
+        let schema = lock(&self.login.temporary);
+        let is_own =
+            |it: &Relation| schema.as_deref() == Some(catalog.object_name(it.properties().schema));
+        relations.retain(|oid, _| catalog.relations.get(oid).is_some_and(is_own));
+    }
+
+    /// Returns the bytes by which the session's rows may still grow.
+    fn room_for_rows(&self) -> usize {
+        let node_bytes = self.limits.node_bytes;
+        let limit = self.sizes.session_bytes.unwrap_or(node_bytes / SESSION_DIVISOR);
+        let used = lock(&self.login.rows.0).values().map(|it| it.memory.used).sum();
+        let of_node = (node_bytes / NODE_DIVISOR).saturating_sub(self.session_memory.load(Relaxed));
+        limit.saturating_sub(used).min(of_node)
+    }
+}
+
+impl Transaction {
+    /// Reads the keys of the session from its memory, and all others in one call.
+    pub(super) async fn read(&mut self, reads: Vec<Read>, access: Access) -> Result<Vec<Page>> {
+        if self.database.login.rows.has_none_of(&reads) {
+            return self.read_from_map(reads, access).await;
+        }
+        // It fails after a cancellation, as a call does.
+        self.race(Box::pin(async {})).await?;
+        let mut pages = Vec::with_capacity(reads.len());
+        let mut others = Vec::new();
+        for read in reads {
+            let page = self.database.login.rows.read(&read);
+            match page {
+                Some(_) => self.check_present_definition(oid_of(first_key(&read)))?,
+                None => others.push(read),
+            }
+            pages.push(page);
+        }
+        self.reads += 1;
+        let mut stored = Vec::new().into_iter();
+        if !others.is_empty() {
+            stored = Box::pin(self.read_from_map(others, access)).await?.into_iter();
+        }
+        let complete = |page: Option<Page>| match page {
+            Some(page) => page,
+            None => stored.next().expect("Each read has a page."),
+        };
+        Ok(pages.into_iter().map(complete).collect())
+    }
+
+    /// Chooses the new temporary relations that stay in the session, and moves the earlier ones to
+    /// the map that cannot stay. The commit must follow at once: no older snapshot has moved keys.
+    pub async fn place_temporary_rows(&mut self) -> Result<()> {
+        self.new_in_session.clear();
+        let catalog = self.snapshot.catalog.clone();
+        let mut oids = Vec::from_iter(lock(&self.database.login.rows.0).keys().copied());
+        let earlier = oids.len();
+        if let Some(base) = &self.base {
+            let temporary =
+                catalog.relations.values().filter(|it| catalog.is_temporary(it.properties()));
+            oids.extend(temporary.map(Relation::oid).filter(|it| !base.relations.contains_key(it)));
+        }
+        if oids.is_empty() {
+            return Ok(());
+        }
+        let mut room = self.database.room_for_rows();
+        for (place, oid) in oids.into_iter().enumerate() {
+            let Some(relation) = catalog.relations.get(&oid) else { continue };
+            let is_new = place >= earlier;
+            match self.growth(relation) {
+                Some(bytes) if bytes <= room => {
+                    room -= bytes;
+                    self.new_in_session.extend(is_new.then_some(oid));
+                }
+                _ if is_new => {}
+                _ => Box::pin(self.move_to_map(oid)).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the session's part out of the writes of a commit. Fails as the map does at a duplicate.
+    pub(super) fn split_commit(&self, writes: &mut Vec<Write>) -> Result<SessionCommit, Refusal> {
+        let relations = lock(&self.database.login.rows.0);
+        if relations.is_empty() && self.new_in_session.is_empty() {
+            return Ok(SessionCommit::default());
+        }
+        // The map clears a dropped relation too, since a move that has failed may have left keys.
+        let is_dropped =
+            |oid| self.base.is_some() && !self.snapshot.catalog.relations.contains_key(&oid);
+        let stays = |oid| {
+            self.new_in_session.contains(&oid) || relations.contains_key(&oid) && !is_dropped(oid)
+        };
+        let is_spilled = |oid: u32| {
+            self.buffer.has_runs()
+                && self.buffer.may_have_writes_in(&prefix_span(&oid.to_be_bytes()))
+        };
+        assert!(
+            !relations.keys().any(|oid| stays(*oid) && is_spilled(*oid)),
+            "A commit in parts sends all its keys to the map."
+        );
+        let is_own = |write: &mut Write| match write {
+            Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) => stays(oid_of(key)),
+            Write::Clear(span) => stays(oid_of(&span.start)),
+            Write::Fence(_) => false,
+        };
+        let own = Vec::from_iter(writes.extract_if(.., is_own));
+        for write in &own {
+            if let Write::Insert(key, _) = write
+                && relations.get(&oid_of(key)).is_some_and(|it| it.entries.contains_key(key))
+            {
+                return Err(Refusal::Exists(key.clone()));
+            }
+        }
+        Ok(SessionCommit { created: self.new_in_session.clone(), writes: own })
+    }
+
+    /// Returns the outcome of a commit with a part in the session, to which the map has not
+    /// responded. Without writes in the map, the session alone decides.
+    pub(super) fn settle_unknown_outcome(&self, reason: String, has_writes: bool) -> Refusal {
+        if !has_writes {
+            return Refusal::Aborted(reason);
+        }
+        self.end_session_in_doubt();
+        Refusal::Unknown(reason)
+    }
+
+    fn end_session_in_doubt(&self) {
+        self.signal.terminate(error!(
+            TERMINATED,
+            "terminating connection because the state of its temporary tables is unknown"
+        ));
+    }
+
+    /// Fails if a transaction in the past has another definition than the one that the keys have.
+    fn check_present_definition(&self, oid: u32) -> Result<()> {
+        let then = self.snapshot.catalog.relations.get(&oid);
+        if self.reads_past && then != self.database.snapshot().catalog.relations.get(&oid) {
+            fail!(SNAPSHOT_TOO_OLD, "snapshot too old: a temporary table has changed since");
+        }
+        Ok(())
+    }
+
+    /// Returns the most memory that the commit adds to a relation, unless that belongs in the map.
+    fn growth(&self, relation: &Relation) -> Option<usize> {
+        let span = prefix_span(&relation.oid().to_be_bytes());
+        // ALTER DOMAIN checks all rows with its type, whichever session runs it.
+        let has_domain = relation.columns().iter().any(|it| it.domain.is_some());
+        if has_domain || self.buffer.has_runs() && self.buffer.may_have_writes_in(&span) {
+            return None;
+        }
+        let no_runs = Found::default();
+        let writes = self.buffer.writes_in(&span, &no_runs);
+        // A removal counts too, so the last commit of a staged index finds out if that is too large.
+        Some(writes.map(|(key, it)| entry_bytes(key, it.value.as_deref().unwrap_or(&[]))).sum())
+    }
+
+    async fn move_to_map(&mut self, oid: u32) -> Result<()> {
+        // Without the relation, the session passes the batches on to the map.
+        let keys = lock(&self.database.login.rows.0).remove(&oid).expect("The session has it.");
+        let outcome = self.copy_to_map(oid, &keys).await;
+        if outcome.is_err() {
+            lock(&self.database.login.rows.0).insert(oid, keys);
+        }
+        outcome
+    }
+
+    async fn copy_to_map(&self, oid: u32, keys: &Keys) -> Result<()> {
+        let most_bytes = BATCH_BYTES.min(self.database.limits.transaction_bytes / 2);
+        let mut entries = keys.entries.iter().peekable();
+        let mut is_first = true;
+        while is_first || entries.peek().is_some() {
+            let mut batch = self.helper();
+            // After a drop by another session, nothing would remove the keys.
+            let relation = batch.snapshot.catalog.relations.get(&oid).cloned();
+            batch.note_use(&relation.ok_or_else(related_change)?);
+            if std::mem::take(&mut is_first) {
+                batch.buffer.clear(&oid.to_be_bytes());
+            }
+            for (key, value) in entries.by_ref().take(self.database.sizes.part_keys) {
+                batch.buffer.write_back(key.clone(), Some(value.clone()));
+                if batch.buffer.budget().used > most_bytes {
+                    break;
+                }
+            }
+            if let Err(refusal) = batch.commit().await? {
+                if let Refusal::Unknown(_) = refusal {
+                    // The batch could still arrive, and overwrite those of a later move.
+                    self.end_session_in_doubt();
+                }
+                return Err(self.signal.termination().unwrap_or(refusal_error(refusal)));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl SessionCommit {
+    pub fn is_empty(&self) -> bool {
+        self.created.is_empty() && self.writes.is_empty()
+    }
+
+    pub fn apply(self, database: &Store) {
+        let mut relations = lock(&database.login.rows.0);
+        relations.extend(self.created.into_iter().map(|oid| (oid, Keys::new(database))));
+        for write in self.writes {
+            let (Write::Put(key, _)
+            | Write::Insert(key, _)
+            | Write::Delete(key)
+            | Write::Clear(Span { start: key, .. })
+            | Write::Fence(Span { start: key, .. })) = &write;
+            relations.get_mut(&oid_of(key)).expect("The session has it.").apply(write);
+        }
+    }
+}
+
+impl Keys {
+    fn new(database: &Store) -> Keys {
+        Keys {
+            entries: BTreeMap::new(),
+            memory: database.budget(usize::MAX),
+            share: Budget::new(usize::MAX, &database.session_memory, usize::MAX),
+        }
+    }
+
+    fn scan(&self, Scan { span, is_reversed, limit, .. }: &Scan) -> Page {
+        let mut entries = self.entries.range::<Bytes, _>(bounds(span));
+        let mut page = Page::default();
+        let mut bytes = 0;
+        while let Some((key, value)) =
+            if *is_reversed { entries.next_back() } else { entries.next() }
+        {
+            if page.rows.len() == *limit as usize || bytes > BATCH_BYTES {
+                page.rest = Some(match is_reversed {
+                    true => Span { start: span.start.clone(), end: Some(successor(key)) },
+                    false => Span { start: key.clone(), end: span.end.clone() },
+                });
+                break;
+            }
+            bytes += value.len();
+            page.rows.push((key.clone(), value.clone()));
+        }
+        page
+    }
+
+    fn apply(&mut self, write: Write) {
+        let freed = match write {
+            Write::Put(key, value) | Write::Insert(key, value) => {
+                // The commit has happened, so no limit refuses it.
+                _ = self.memory.take(entry_bytes(&key, &value));
+                _ = self.share.take(entry_bytes(&key, &value));
+                // A slice would keep all of its allocation, which nothing counts.
+                let value = Bytes::copy_from_slice(&value);
+                let old = self.entries.insert(Bytes::copy_from_slice(&key), value);
+                old.map_or(0, |old| entry_bytes(&key, &old))
+            }
+            Write::Delete(key) => {
+                self.entries.remove(&key).map_or(0, |old| entry_bytes(&key, &old))
+            }
+            Write::Clear(span) => {
+                let removed = self.entries.extract_if(bounds(&span), |_, _| true);
+                removed.map(|(key, old)| entry_bytes(&key, &old)).sum()
+            }
+            Write::Fence(_) => unreachable!("The map keeps all fences."),
+        };
+        self.memory.release(freed);
+        self.share.release(freed);
+    }
+}
+
+fn bounds(span: &Span) -> (Bound<&Bytes>, Bound<&Bytes>) {
+    let end = span.end.as_ref().map(|end| end.max(&span.start));
+    (Bound::Included(&span.start), end.map_or(Bound::Unbounded, Bound::Excluded))
+}
+
+fn entry_bytes(key: &[u8], value: &[u8]) -> usize {
+    ENTRY_BYTES + key.len() + value.len()
+}
+
+fn first_key(read: &Read) -> &Bytes {
+    match read {
+        Read::Get(key) => key,
+        Read::Scan(scan) => &scan.span.start,
+    }
+}

@@ -1,0 +1,246 @@
+//! Temporary tables, whose rows stay with their session while they fit in its memory.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use bytes::Bytes;
+use spanner_keys::{Read, Refusal, Request, Response, Scan, Span, Timestamp, View};
+use spanner_sql::{Database, Limits, Map, MemoryFiles, Session, Sizes};
+
+use crate::client::{TestMap, connect, replay, run, run_with_input, spilling, wait};
+
+const TRANSCRIPT: &str = include_str!("../tables/temporary.txt");
+
+const TABLE: &str = "create temp table t (k serial primary key, u int unique, v text)";
+
+const FILL: &str = "insert into t (u, v) select n, 'x' from generate_series(1, 100) n";
+
+fn start(session_bytes: Option<usize>) -> (Arc<TestMap>, Database, Session) {
+    let map = Arc::<TestMap>::default();
+    let mut sizes = Sizes::default();
+    sizes.session_bytes = session_bytes;
+    let database = Database::with_sizes(map.clone(), Limits::default(), sizes);
+    let session = connect(&database);
+    (map, database, session)
+}
+
+/// Returns the number of commits, and that of reads with locks.
+fn costs(map: &TestMap) -> [usize; 2] {
+    [map.ages.lock().unwrap().len(), map.locking_reads.load(SeqCst)]
+}
+
+/// Returns the number of the keys of all relations in the cluster. A lease has only an OID.
+fn stored_keys(map: &TestMap) -> usize {
+    let mut rest = Some(Span { start: Bytes::from_static(&[0, 0, 0x40, 0]), end: None });
+    let mut count = 0;
+    while let Some(span) = rest {
+        let reads = vec![Read::Scan(Scan { span, is_reversed: false, limit: 100, filter: None })];
+        let request = Request::Read { view: View::Strong, known: Timestamp(u64::MAX), reads };
+        let Ok(Response::Read { mut pages, .. }) = wait(map.inner.call(request)) else { panic!() };
+        count += pages[0].rows.iter().filter(|(key, _)| key.len() > size_of::<u32>()).count();
+        rest = pages.remove(0).rest;
+    }
+    count
+}
+
+#[test]
+fn temporary_tables_behave_as_in_postgresql_wherever_their_rows_are() {
+    for session_bytes in [None, Some(0), Some(1500), Some(3000)] {
+        replay(&mut start(session_bytes).2, TRANSCRIPT);
+    }
+    replay(&mut spilling(MemoryFiles::new(u64::MAX), Limits::default(), Some(500)), TRANSCRIPT);
+}
+
+#[test]
+fn a_temporary_row_costs_no_commit_and_no_lock() {
+    for level in ["serializable", "repeatable read", "read committed"] {
+        let (map, _, mut session) = start(None);
+        run(&mut session, &format!("set default_transaction_isolation = '{level}'"));
+        run(&mut session, &format!("{TABLE}; {FILL}"));
+        run(&mut session, "create temp table emptied (k int primary key) on commit delete rows");
+        let before = costs(&map);
+        for (text, last_line) in [
+            ("insert into t (u) values (101)", "INSERT 0 1"),
+            ("insert into t (u) values (1) on conflict (u) do update set v = 'y'", "INSERT 0 1"),
+            ("update t set k = -k, v = repeat('x', 2000000) where u = 2", "UPDATE 1"),
+            ("select length(v) from t where k = -2 for update", "2000000"),
+            ("delete from t where u between 2 and 10", "DELETE 9"),
+            ("begin; lock t; savepoint s; delete from t; rollback to s; commit", "COMMIT"),
+            ("begin; insert into emptied select u from t; commit", "COMMIT"),
+            ("begin read only; insert into t (u) values (2); commit", "COMMIT"),
+            ("select count(*), max(k) from t", "93|103"),
+        ] {
+            assert_eq!(run(&mut session, text).lines().last(), Some(last_line), "{level}: {text}");
+            assert_eq!(costs(&map), before, "{level}: {text}");
+        }
+        run(&mut session, "set default_transaction_read_only = on");
+        let input = vec!["200\n".into()];
+        assert_eq!(run_with_input(&mut session, "copy t (u) from stdin", input), "COPY 1");
+        assert_eq!(costs(&map), before, "{level}");
+        assert_eq!(stored_keys(&map), 0, "{level}");
+    }
+}
+
+#[test]
+fn a_read_only_transaction_copies_no_row_into_a_permanent_table() {
+    let (_, _, mut session) = start(None);
+    run(&mut session, "create table p (k int); set default_transaction_read_only = on");
+    let input = vec!["1\n".into()];
+    assert_eq!(run_with_input(&mut session, "copy p from stdin", input), "ERROR:  25006");
+}
+
+#[test]
+fn the_memory_of_temporary_rows_is_counted_until_they_are_gone() {
+    let (_, database, mut session) = start(None);
+    for removal in ["drop table t", "discard temp", "discard all"] {
+        run(&mut session, &format!("{TABLE}; {FILL}"));
+        assert!(database.held_bytes() > 10_000);
+        run(&mut session, "delete from t where u > 1");
+        assert!(database.held_bytes() < 1000);
+        run(&mut session, removal);
+        assert_eq!(database.held_bytes(), 0, "{removal}");
+    }
+    run(&mut session, &format!("{TABLE}; {FILL}"));
+    drop(session);
+    assert_eq!(database.held_bytes(), 0);
+}
+
+#[test]
+fn a_table_that_outgrows_its_session_moves_to_the_cluster() {
+    let (map, database, mut session) = start(Some(50_000));
+    run(&mut session, &format!("{TABLE}; {FILL}; create temp table small as select 1"));
+    assert_eq!(stored_keys(&map), 0);
+    let growth = "insert into t (u) select generate_series(101, 1000)";
+    *map.refusal.lock().unwrap() = Some(Refusal::Unavailable("no leader".into()));
+    assert_eq!(run(&mut session, growth), "ERROR:  57P03");
+    assert_eq!(run(&mut session, "select count(*) from t"), "100");
+    assert_eq!(run(&mut session, growth), "INSERT 0 900");
+    assert_eq!(stored_keys(&map), 2000);
+    assert!(database.held_bytes() < 1000);
+    assert_eq!(run(&mut session, "select count(*), sum(u) from t, small"), "1000|500500");
+    drop(session);
+    wait(database.review_temporary_schemas(false));
+    assert_eq!(stored_keys(&map), 0);
+}
+
+#[test]
+fn all_sessions_together_keep_an_eighth_of_the_memory_of_their_node() {
+    let limits = Limits { node_bytes: 2 << 20, ..Limits::default() };
+    let database = Database::new(Arc::<TestMap>::default(), limits);
+    let mut sessions = Vec::from_iter((0..20).map(|_| connect(&database)));
+    for session in &mut sessions {
+        run(session, &format!("{TABLE}; {FILL}"));
+        assert_eq!(run(session, "select count(*) from t"), "100");
+    }
+    assert!((1 << 17..=1 << 18).contains(&database.held_bytes()), "{}", database.held_bytes());
+}
+
+#[test]
+fn a_commit_writes_both_kinds_of_rows_or_neither() {
+    let (map, _, mut session) = start(None);
+    run(&mut session, &format!("{TABLE}; create table p (k int)"));
+    let both = "begin; insert into t (u) values (1); insert into p values (1)";
+    let counts = "select (select count(*) from t), (select count(*) from p)";
+    for (refusal, answer, rows) in [
+        (Some(Refusal::Unavailable("no leader".into())), "ERROR:  57P03", "0|0"),
+        (None, "COMMIT", "1|1"),
+    ] {
+        run(&mut session, both);
+        *map.refusal.lock().unwrap() = refusal;
+        assert_eq!(run(&mut session, "commit"), answer);
+        assert_eq!(run(&mut session, counts), rows);
+    }
+    // A commit that only confirms its locks has no effect in the cluster.
+    run(&mut session, "begin; delete from t using p");
+    *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
+    assert_eq!(run(&mut session, "commit"), "ERROR:  40001");
+    assert_eq!(run(&mut session, counts), "1|1");
+
+    run(&mut session, "begin; delete from t; delete from p");
+    *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
+    assert_eq!(run(&mut session, "commit"), "ERROR:  40003");
+    assert_eq!(run(&mut session, counts), "ERROR:  57P01");
+}
+
+#[test]
+fn a_retried_statement_writes_its_temporary_rows_once() {
+    let (map, _, mut session) = start(None);
+    run(&mut session, &format!("{TABLE}; create table p as select 1 k"));
+    *map.refusal.lock().unwrap() = Some(Refusal::Aborted("it is wounded".into()));
+    let moving = "with d as (delete from p returning k) insert into t (v) select k from d";
+    assert_eq!(run(&mut session, moving), "INSERT 0 1");
+    run(&mut session, "begin; insert into t (v) values (2)");
+    *map.read_refusal.lock().unwrap() = Some(Refusal::Aborted("it is wounded".into()));
+    assert_eq!(run(&mut session, "update p set k = 0; commit"), "UPDATE 0\nCOMMIT");
+    assert_eq!(run(&mut session, "select v from t order by v"), "1\n2");
+}
+
+#[test]
+fn the_definitions_of_other_sessions_reach_temporary_rows() {
+    let (map, _, mut owner) = start(None);
+    let other_node = Database::new(map.clone(), Limits::default());
+    for _ in 0..1000 {
+        other_node.begin();
+    }
+    let mut other = connect(&other_node);
+    run(&mut other, "create domain d int; create type e as enum ('a', 'b')");
+    run(&mut owner, "create temp table t (k e primary key, u int unique)");
+    run(&mut owner, "insert into t values ('a', 1), ('b', 2)");
+    assert_eq!(run(&mut owner, "table t"), "a|1\nb|2");
+    run(&mut other, "drop type e cascade");
+    assert_eq!(run(&mut owner, "table t"), "1\n2");
+    assert_eq!(run(&mut owner, "update t set u = 3 where u = 1"), "UPDATE 1");
+    assert_eq!(run(&mut owner, "select * from t order by u"), "2\n3");
+
+    run(&mut owner, "alter table t add n d; update t set n = u");
+    assert_eq!(run(&mut other, "alter domain d add check (value < 3)"), "ERROR:  23514");
+}
+
+#[test]
+fn the_past_shows_the_present_rows_of_an_unchanged_temporary_table() {
+    let (map, _, mut session) = start(None);
+    run(&mut session, "create temp table t (k int)");
+    wait(map.sleep(Duration::from_secs(60)));
+    run(&mut session, "insert into t values (1)");
+    let past = "begin; set local spanner.read_staleness = '10s'";
+    let mut in_past = |text| {
+        run(&mut session, past);
+        let answer = run(&mut session, text);
+        run(&mut session, "rollback");
+        answer
+    };
+    assert_eq!(in_past("table t"), "1");
+    assert_eq!(in_past("delete from t"), "ERROR:  25006");
+    run(&mut session, "alter table t alter k type text");
+    run(&mut session, past);
+    assert_eq!(run(&mut session, "table t"), "ERROR:  72000");
+}
+
+#[test]
+fn statistics_and_sizes_count_temporary_rows() {
+    let (_, _, mut session) = start(None);
+    run(&mut session, &format!("{TABLE}; {FILL}"));
+    run(&mut session, "analyze t");
+    let query = "select n_distinct <> 0, pg_table_size('t') > 1000 from pg_stats \
+        where tablename = 't' and attname = 'u'";
+    assert_eq!(run(&mut session, query), "t|t");
+}
+
+#[test]
+fn an_index_of_temporary_rows_can_be_built_in_batches() {
+    let map = Arc::<TestMap>::default();
+    let mut sizes = Sizes::default();
+    sizes.staged_bytes = Some(0);
+    sizes.page_rows = 3;
+    let database = Database::with_sizes(map.clone(), Limits::default(), sizes);
+    replay(&mut connect(&database), TRANSCRIPT);
+}
+
+#[test]
+fn a_move_without_a_response_ends_the_session() {
+    let (map, _, mut session) = start(Some(1000));
+    run(&mut session, TABLE);
+    *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
+    assert_eq!(run(&mut session, FILL), "ERROR:  57P01");
+}
