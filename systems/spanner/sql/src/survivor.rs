@@ -88,7 +88,9 @@ pub fn review_survivor(
         }
     }
     let mut review = Review::default();
-    for sequence in catalog.sequences().filter(|it| has_rows && !it.cycles) {
+    // The state of a temporary sequence is in its session, and ends with that.
+    let permanent = catalog.sequences().filter(|it| !catalog.is_temporary(&it.properties));
+    for sequence in permanent.filter(|it| has_rows && !it.cycles) {
         let (key, state) = read(&prefix_span(&index_prefix(sequence.oid, 0))).pop()?;
         let (last, is_called) = catalog::decode(&state).ok()?;
         if let Some(value) = furthest_value(sequence, last, &integers, &catalog) {

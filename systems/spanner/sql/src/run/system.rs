@@ -70,6 +70,13 @@ impl Context {
                     sequence,
                     &[privilege::SELECT, privilege::USAGE],
                 )?;
+                let properties = sequence.properties();
+                if names.catalog.is_temporary(properties)
+                    && names.scope.temporary != Some(properties.schema)
+                {
+                    // Only its own session has its state.
+                    return Ok(Value::Null);
+                }
                 let (value, is_called) = self.sequence_state(oid).await?;
                 is_called.then_some(value).into()
             }

@@ -1,15 +1,15 @@
 //! The committed keys of a session's temporary tables and sequences, in its own memory.
 //!
 //! A transaction buffers its writes as for any table, so savepoints, retries and cursors need
-//! nothing more. Only its last steps differ: a read of such keys makes no call, and a commit applies
-//! their writes here once the map has committed the others. One session runs one transaction, so
-//! these keys need no locks and no versions. If the outcome of such a commit is unknown, the session
-//! ends, because either state of its rows could disagree with the map.
+//! nothing more. Only its last steps differ: a read of such keys makes no call, and a commit
+//! applies their writes here once the map has committed the others. A session runs one transaction
+//! at a time, so these keys need no locks and no versions. If the outcome of such a commit is
+//! unknown, the session ends, because either state of its rows could disagree with the map.
 //!
-//! A relation is either here or in the map, with all its keys. It moves to the map, and stays there,
-//! before a commit for which the memory has no room. A session's files would be the alternative, but
-//! they would need compaction, which the map has already. The move copies only committed keys that no
-//! other session reads, so it is right whether or not that commit follows.
+//! A relation is either here or in the map, with all its keys. It moves to the map, and stays
+//! there, before a commit for which the memory has no room. Files of the session would need
+//! compaction, which the map has already. The move copies only committed keys, and changes no
+//! result. So it is right whether or not that commit follows.
 //!
 //! A read here meets no fence. So each plan with a temporary relation checks the catalog's version.
 
@@ -161,6 +161,10 @@ impl Transaction {
                 catalog.relations.values().filter(|it| catalog.is_temporary(it.properties()));
             oids.extend(temporary.map(Relation::oid).filter(|it| !base.relations.contains_key(it)));
         }
+        // Release 4 looks for the state of every sequence in the map.
+        if oids.len() > earlier && !self.has_release_5().await? {
+            oids.truncate(earlier);
+        }
         if oids.is_empty() {
             return Ok(());
         }
@@ -180,7 +184,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// Takes the session's part out of the writes of a commit. Fails as the map does at a duplicate.
+    /// Takes the session's part out of the writes of a commit. Fails if a new key exists.
     pub(super) fn split_commit(&self, writes: &mut Vec<Write>) -> Result<SessionCommit, Refusal> {
         let relations = lock(&self.database.login.rows.0);
         if relations.is_empty() && self.new_in_session.is_empty() {
@@ -252,7 +256,7 @@ impl Transaction {
         }
         let no_runs = Found::default();
         let writes = self.buffer.writes_in(&span, &no_runs);
-        // A removal counts too, so the last commit of a staged index finds out if that is too large.
+        // A removal counts too, so a table moves if batches of a new index have used all room.
         Some(writes.map(|(key, it)| entry_bytes(key, it.value.as_deref().unwrap_or(&[]))).sum())
     }
 

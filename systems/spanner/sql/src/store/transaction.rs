@@ -118,7 +118,7 @@ pub struct Transaction {
     /// rollback, and the batches of another index with the number would wait for it forever.
     pub staged_indexes: Vec<(u32, u8)>,
     pub buffer: Buffer,
-    /// The temporary relations that it has created, and whose keys its commit leaves in the session.
+    /// The new temporary relations whose keys its commit leaves in the session.
     pub(super) new_in_session: Vec<u32>,
     /// Whether it has decoded a row with pointers. Until then, it changes no row that has chunks.
     pub has_met_pointers: bool,

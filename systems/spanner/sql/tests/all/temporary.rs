@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use spanner_keys::{Read, Refusal, Request, Response, Scan, Span, Timestamp, View};
-use spanner_sql::{Database, Limits, Map, MemoryFiles, Session, Sizes};
+use spanner_sql::{Database, Limits, Map, MemoryFiles, Session, Sizes, review_streamed_rows};
 
 use crate::client::{TestMap, connect, replay, run, run_with_input, spilling, wait};
 
@@ -30,18 +30,34 @@ fn costs(map: &TestMap) -> [usize; 2] {
     [map.ages.lock().unwrap().len(), map.locking_reads.load(SeqCst)]
 }
 
-/// Returns the number of the keys of all relations in the cluster. A lease has only an OID.
-fn stored_keys(map: &TestMap) -> usize {
-    let mut rest = Some(Span { start: Bytes::from_static(&[0, 0, 0x40, 0]), end: None });
-    let mut count = 0;
+fn read_cluster(map: &TestMap, span: &Span) -> Vec<(Bytes, Bytes)> {
+    let mut rest = Some(span.clone());
+    let mut rows = Vec::new();
     while let Some(span) = rest {
         let reads = vec![Read::Scan(Scan { span, is_reversed: false, limit: 100, filter: None })];
         let request = Request::Read { view: View::Strong, known: Timestamp(u64::MAX), reads };
         let Ok(Response::Read { mut pages, .. }) = wait(map.inner.call(request)) else { panic!() };
-        count += pages[0].rows.iter().filter(|(key, _)| key.len() > size_of::<u32>()).count();
+        rows.append(&mut pages[0].rows);
         rest = pages.remove(0).rest;
     }
-    count
+    rows
+}
+
+/// Returns the keys of all relations in the cluster. The key of a lease is only an OID.
+fn stored_rows(map: &TestMap) -> Vec<(Bytes, Bytes)> {
+    let span = Span { start: Bytes::from_static(&[0, 0, 0x40, 0]), end: None };
+    let mut rows = read_cluster(map, &span);
+    rows.retain(|(key, _)| key.len() > size_of::<u32>());
+    rows
+}
+
+fn other_node(map: &Arc<TestMap>) -> Database {
+    let database = Database::new(map.clone(), Limits::default());
+    // The map knows a transaction only by its number.
+    for _ in 0..1000 {
+        database.begin();
+    }
+    database
 }
 
 #[test]
@@ -78,7 +94,7 @@ fn a_temporary_row_costs_no_commit_and_no_lock() {
         let input = vec!["200\n".into()];
         assert_eq!(run_with_input(&mut session, "copy t (u) from stdin", input), "COPY 1");
         assert_eq!(costs(&map), before, "{level}");
-        assert_eq!(stored_keys(&map), 0, "{level}");
+        assert_eq!(stored_rows(&map).len(), 0, "{level}");
     }
 }
 
@@ -110,18 +126,18 @@ fn the_memory_of_temporary_rows_is_counted_until_they_are_gone() {
 fn a_table_that_outgrows_its_session_moves_to_the_cluster() {
     let (map, database, mut session) = start(Some(50_000));
     run(&mut session, &format!("{TABLE}; {FILL}; create temp table small as select 1"));
-    assert_eq!(stored_keys(&map), 0);
+    assert_eq!(stored_rows(&map).len(), 0);
     let growth = "insert into t (u) select generate_series(101, 1000)";
     *map.refusal.lock().unwrap() = Some(Refusal::Unavailable("no leader".into()));
     assert_eq!(run(&mut session, growth), "ERROR:  57P03");
     assert_eq!(run(&mut session, "select count(*) from t"), "100");
     assert_eq!(run(&mut session, growth), "INSERT 0 900");
-    assert_eq!(stored_keys(&map), 2000);
+    assert_eq!(stored_rows(&map).len(), 2000);
     assert!(database.held_bytes() < 1000);
     assert_eq!(run(&mut session, "select count(*), sum(u) from t, small"), "1000|500500");
     drop(session);
     wait(database.review_temporary_schemas(false));
-    assert_eq!(stored_keys(&map), 0);
+    assert_eq!(stored_rows(&map).len(), 0);
 }
 
 #[test]
@@ -179,11 +195,7 @@ fn a_retried_statement_writes_its_temporary_rows_once() {
 #[test]
 fn the_definitions_of_other_sessions_reach_temporary_rows() {
     let (map, _, mut owner) = start(None);
-    let other_node = Database::new(map.clone(), Limits::default());
-    for _ in 0..1000 {
-        other_node.begin();
-    }
-    let mut other = connect(&other_node);
+    let mut other = connect(&other_node(&map));
     run(&mut other, "create domain d int; create type e as enum ('a', 'b')");
     run(&mut owner, "create temp table t (k e primary key, u int unique)");
     run(&mut owner, "insert into t values ('a', 1), ('b', 2)");
@@ -243,4 +255,38 @@ fn a_move_without_a_response_ends_the_session() {
     run(&mut session, TABLE);
     *map.refusal.lock().unwrap() = Some(Refusal::Unknown("no answer".into()));
     assert_eq!(run(&mut session, FILL), "ERROR:  57P01");
+}
+
+#[test]
+fn another_session_sees_no_value_of_a_temporary_sequence() {
+    let (_, database, mut owner) = start(None);
+    run(&mut owner, &format!("{TABLE}; {FILL}"));
+    let query = "select pg_sequence_last_value(oid) from pg_class where relkind = 'S'";
+    assert_eq!(run(&mut owner, query), "100");
+    assert_eq!(run(&mut connect(&database), query), "NULL");
+}
+
+#[test]
+fn a_survivor_keeps_its_rows_although_it_lacks_a_temporary_sequence() {
+    let (map, _, mut session) = start(None);
+    run(&mut session, &format!("{TABLE}; create table p as select 1"));
+    let recent = stored_rows(&map).into_iter();
+    assert_eq!(review_streamed_rows(recent, |span| read_cluster(&map, span)), Some(Vec::new()));
+}
+
+#[test]
+fn release_4_keeps_temporary_rows_in_the_cluster_until_their_lease_ends() {
+    let (map, _, mut session) = start(None);
+    map.has_release_4.store(true, SeqCst);
+    run(&mut session, &format!("{TABLE}; {FILL}"));
+    assert_eq!(stored_rows(&map).len(), 201);
+    map.has_release_4.store(false, SeqCst);
+    assert_eq!(run(&mut session, "delete from t where u > 50"), "DELETE 50");
+    assert_eq!(stored_rows(&map).len(), 101);
+
+    let collector = other_node(&map);
+    wait(map.sleep(Duration::from_secs(400)));
+    run(&mut connect(&collector), "select count(*) from pg_class");
+    wait(collector.review_temporary_schemas(true));
+    assert_eq!(stored_rows(&map), []);
 }
