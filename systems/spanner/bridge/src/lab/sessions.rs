@@ -75,6 +75,7 @@ impl Sessions {
         sizes.staged_bytes = pick(&mut random, &[None, None, Some(0)]);
         sizes.row_bytes = pick(&mut random, &[0, 8, sizes.row_bytes, sizes.row_bytes]);
         sizes.chunk_bytes = pick(&mut random, &[1, sizes.chunk_bytes]);
+        sizes.session_bytes = pick(&mut random, &[Some(0), Some(2000), None, None]);
         let limits = self.application.limits();
         let database = Database::with_sizes(Arc::new(link.clone()), limits, sizes);
         let clients = Vec::from_iter((node.index()..self.count).step_by(self.nodes));

@@ -43,6 +43,8 @@ pub struct Client {
     pub must_end: bool,
     /// Its place among the hearings, once it listens.
     pub hearing: Option<usize>,
+    /// The committed rows of its temporary table, once it has that.
+    pub scratch: Option<Vec<i64>>,
     number: usize,
     process_id: i64,
     session: Session,
@@ -63,6 +65,8 @@ pub struct Open {
     /// Whether it has tried to write.
     pub has_written: bool,
     pub notices: Vec<Notice>,
+    /// The rows of the temporary table, if it has tried to change that.
+    pub scratch: Option<Vec<i64>>,
     claims: Vec<Claim>,
     /// The counters that it may have incremented.
     increments: Vec<Counter>,
@@ -99,6 +103,7 @@ impl Client {
             open: Open::default(),
             must_end: false,
             hearing: None,
+            scratch: None,
             number,
             process_id,
             session: database.connect(&parameters).expect("The parameters are valid."),
@@ -237,7 +242,10 @@ impl Client {
         if self.is_in_block() {
             return;
         }
-        let Open { claims, anomaly, notices, .. } = std::mem::take(&mut self.open);
+        let Open { claims, anomaly, notices, scratch, .. } = std::mem::take(&mut self.open);
+        if scratch.is_some() {
+            self.scratch = scratch;
+        }
         let tick = self.link.world.lock().history.tick();
         let notices = notices.into_iter().map(|notice| (notice, tick));
         self.ledger.borrow_mut().notices.acknowledged.extend(notices);
@@ -284,6 +292,8 @@ impl Client {
         }
         if error.code == code::COMPLETION_UNKNOWN && !self.is_in_block() {
             self.open.increments.clear();
+            // The session ends, unless its rows are in the cluster. There they may be either.
+            self.must_end |= self.open.scratch.is_some();
         }
         self.must_end |= error.code == code::TERMINATED;
         Failed

@@ -19,7 +19,8 @@
 //! | a session that is cancelled or terminated commits only if it says so | the checks above |
 //! | a listener hears exactly the commits after its LISTEN, in their order | `notices.rs` |
 //! | a new column has its default, also after batches | no row has another value |
-//! | triggers, partitions, deferred unique keys and temporary tables hold | `objects.rs` |
+//! | triggers, partitions and deferred unique keys hold | `objects.rs` |
+//! | a temporary table has exactly the committed writes of its session | `temporary.rs` |
 
 mod client;
 mod ledger;
@@ -27,6 +28,7 @@ mod listener;
 mod notices;
 mod objects;
 mod steps;
+mod temporary;
 
 use std::cell::RefCell;
 use std::future::poll_fn;

@@ -1,5 +1,4 @@
-//! The steps that use a second schema, a trigger, partitions, a deferred unique key and a temporary
-//! table.
+//! The steps that use a second schema, a trigger, partitions and a deferred unique key.
 
 use super::client::{Client, Outcome};
 use super::ledger::Counter;
@@ -37,7 +36,7 @@ const SEATS: u64 = 3;
 
 impl Client {
     pub async fn use_objects(&mut self) -> Outcome {
-        match self.link.draw(10) {
+        match self.link.draw(9) {
             0..=2 => {
                 let meter = self.pick(&METERS);
                 let text = format!("update meter set n = n + 1 where u = {meter} returning u, n");
@@ -51,7 +50,6 @@ impl Client {
                     .map(drop)
             }
             6 => self.write(self.pick(&MOVES)).await.map(drop),
-            7 => self.use_temporary_table().await,
             _ => self.read_objects().await,
         }
     }
@@ -63,14 +61,6 @@ impl Client {
             let doubles = self.ask(DOUBLE_SEATS).await?;
             self.expect(doubles == [[0]], "A deferred unique key is broken");
         }
-        Ok(())
-    }
-
-    async fn use_temporary_table(&mut self) -> Outcome {
-        self.write("create temporary table if not exists scratch (owner int)").await?;
-        self.write("insert into scratch values (pg_backend_pid())").await?;
-        let owners = self.ask("select distinct owner - pg_backend_pid() from scratch").await?;
-        self.expect(owners == [[0]], "A temporary table lacks its rows, or has those of others");
         Ok(())
     }
 }

@@ -87,6 +87,8 @@ pub enum Step {
     Note,
     /// Uses the objects of `objects.rs`.
     Objects,
+    /// Uses a temporary table.
+    Temporary,
     Notify,
     /// Cancels or terminates a session.
     Interrupt,
@@ -94,11 +96,12 @@ pub enum Step {
 
 impl Step {
     /// A repeated step is more likely.
-    pub const ALL: [Step; 20] = {
+    pub const ALL: [Step; 22] = {
         use Step::*;
         [
             Transfer, Transfer, Move, Read, Family, Family, Family, Job, Job, Advisory, Advisory,
-            Inspect, Schema, Schema, Note, Objects, Objects, Notify, Notify, Interrupt,
+            Inspect, Schema, Schema, Note, Objects, Objects, Temporary, Temporary, Notify, Notify,
+            Interrupt,
         ]
     };
 }
@@ -179,6 +182,7 @@ impl Client {
             Step::Job => self.take_job().await,
             Step::Advisory => self.use_advisory_lock().await,
             Step::Objects => self.use_objects().await,
+            Step::Temporary => self.use_temporary_table().await,
             Step::Notify => self.notify().await,
             Step::Interrupt => self.interrupt().await,
             Step::Schema => self.change_schema().await,
