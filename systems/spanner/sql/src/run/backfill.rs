@@ -70,8 +70,14 @@ impl SessionState {
         let (table, index) = (&rules.table, &rules.indexes[place]);
         let committed = self.transaction.committed_catalog().table(table.oid);
         committed.is_ok_and(|it| it.indexes.iter().all(|it| it.number != index.number))
+            && !self.has_rows_in_session(table)
             && !index.is_deferrable
             && !self.transaction.buffer.is_cleared(&index_prefix(table.oid, index.number))
+    }
+
+    /// Returns whether batches would fill the session's memory, where no limit could refuse them.
+    fn has_rows_in_session(&self, table: &Table) -> bool {
+        self.transaction.database.login.rows.has(&table.oid.to_be_bytes())
     }
 
     /// Writes the entries of such an index, for the first rows of its table and then for the rest.
@@ -293,7 +299,8 @@ impl SessionState {
     async fn is_large(&mut self, table: &Table) -> Result<bool> {
         let prefix = table.oid.to_be_bytes();
         let is_new = self.transaction.committed_catalog().table(table.oid).is_err();
-        if is_new || self.transaction.buffer.is_cleared(&prefix) {
+        if is_new || self.has_rows_in_session(table) || self.transaction.buffer.is_cleared(&prefix)
+        {
             return Ok(false);
         }
         let mut reader = self.transaction.helper();

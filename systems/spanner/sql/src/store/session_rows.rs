@@ -19,14 +19,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use spanner_keys::{Page, Read, Refusal, Scan, Span, Write, successor};
+use spanner_keys::{Page, Read, Refusal, Scan, Span, Timestamp, Write, successor};
 use spanner_values::{Result, error, fail};
 
+use super::buffer::Mark;
 use super::cursor::oid_of;
 use super::definitions::related_change;
 use super::runs::Found;
+use super::transaction::Mode;
 use super::{Access, Budget, Store, Transaction, prefix_span, refusal_error};
-use crate::catalog::Relation;
+use crate::catalog::{Catalog, Relation};
 use crate::login::Login;
 use crate::sync::lock;
 
@@ -43,9 +45,13 @@ const ENTRY_BYTES: usize = 160;
 /// The bytes after which a page, or a batch of a move, takes no further entry.
 const BATCH_BYTES: usize = 1 << 20;
 
-/// The relations whose keys a session has, by their OIDs.
 #[derive(Default)]
-pub struct SessionRows(Mutex<BTreeMap<u32, Keys>>);
+pub struct SessionRows {
+    /// The relations whose keys the session has, by their OIDs.
+    relations: Mutex<BTreeMap<u32, Keys>>,
+    /// The time from which the map has all keys of each relation that has moved.
+    moves: Mutex<BTreeMap<u32, Timestamp>>,
+}
 
 /// The keys of one relation.
 struct Keys {
@@ -54,6 +60,14 @@ struct Keys {
     memory: Budget,
     /// The same memory, as a part of that of all sessions' rows.
     share: Budget,
+}
+
+/// The effect of a commit on the memory of a relation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Growth {
+    /// The relation belongs in the map, whatever its size.
+    Leaves,
+    Bytes(isize),
 }
 
 /// The part of a commit that stays in the session.
@@ -66,13 +80,13 @@ pub(super) struct SessionCommit {
 impl SessionRows {
     /// Returns whether it has the relation of a key.
     pub fn has(&self, key: &[u8]) -> bool {
-        lock(&self.0).contains_key(&oid_of(key))
+        lock(&self.relations).contains_key(&oid_of(key))
     }
 
     /// Returns the page of a read, unless its relation is in the map. It ignores a scan's filter,
     /// which the reader tests again.
     pub fn read(&self, read: &Read) -> Option<Page> {
-        let relations = lock(&self.0);
+        let relations = lock(&self.relations);
         let keys = relations.get(&oid_of(first_key(read)))?;
         Some(match read {
             Read::Get(key) => {
@@ -84,7 +98,7 @@ impl SessionRows {
     }
 
     fn has_none_of(&self, reads: &[Read]) -> bool {
-        let relations = lock(&self.0);
+        let relations = lock(&self.relations);
         !reads.iter().any(|read| relations.contains_key(&oid_of(first_key(read))))
     }
 }
@@ -98,14 +112,12 @@ impl Store {
 
     /// Frees the keys of the relations that are dropped or discarded. It follows a commit.
     pub fn free_dropped_rows(&self) {
-        let mut relations = lock(&self.login.rows.0);
+        let mut relations = lock(&self.login.rows.relations);
         if relations.is_empty() {
             return;
         }
         let catalog = self.snapshot().catalog;
-        let schema = lock(&self.login.temporary);
-        let is_own =
-            |it: &Relation| schema.as_deref() == Some(catalog.object_name(it.properties().schema));
+        let is_own = |it: &Relation| is_temporary_of(&self.login, &catalog, it);
         relations.retain(|oid, _| catalog.relations.get(oid).is_some_and(is_own));
     }
 
@@ -113,7 +125,7 @@ impl Store {
     fn room_for_rows(&self) -> usize {
         let node_bytes = self.limits.node_bytes;
         let limit = self.sizes.session_bytes.unwrap_or(node_bytes / SESSION_DIVISOR);
-        let used = lock(&self.login.rows.0).values().map(|it| it.memory.used).sum();
+        let used = lock(&self.login.rows.relations).values().map(|it| it.memory.used).sum();
         let of_node = (node_bytes / NODE_DIVISOR).saturating_sub(self.session_memory.load(Relaxed));
         limit.saturating_sub(used).min(of_node)
     }
@@ -122,6 +134,9 @@ impl Store {
 impl Transaction {
     /// Reads the keys of the session from its memory, and all others in one call.
     pub(super) async fn read(&mut self, reads: Vec<Read>, access: Access) -> Result<Vec<Page>> {
+        if let (true, Mode::At(time)) = (self.reads_past, self.mode) {
+            reads.iter().try_for_each(|it| self.check_past(oid_of(first_key(it)), time))?;
+        }
         if self.database.login.rows.has_none_of(&reads) {
             return self.read_from_map(reads, access).await;
         }
@@ -131,9 +146,8 @@ impl Transaction {
         let mut others = Vec::new();
         for read in reads {
             let page = self.database.login.rows.read(&read);
-            match page {
-                Some(_) => self.check_present_definition(oid_of(first_key(&read)))?,
-                None => others.push(read),
+            if page.is_none() {
+                others.push(read);
             }
             pages.push(page);
         }
@@ -154,7 +168,7 @@ impl Transaction {
     pub async fn place_temporary_rows(&mut self) -> Result<()> {
         self.new_in_session.clear();
         let catalog = self.snapshot.catalog.clone();
-        let mut oids = Vec::from_iter(lock(&self.database.login.rows.0).keys().copied());
+        let mut oids = Vec::from_iter(lock(&self.database.login.rows.relations).keys().copied());
         let earlier = oids.len();
         if let Some(base) = &self.base {
             let temporary =
@@ -168,17 +182,19 @@ impl Transaction {
         if oids.is_empty() {
             return Ok(());
         }
-        let mut room = self.database.room_for_rows();
-        for (place, oid) in oids.into_iter().enumerate() {
-            let Some(relation) = catalog.relations.get(&oid) else { continue };
-            let is_new = place >= earlier;
-            match self.growth(relation) {
-                Some(bytes) if bytes <= room => {
+        let mut room = self.database.room_for_rows() as isize;
+        // A relation that frees memory comes before those that need it.
+        let mut growths = Vec::from_iter(oids.into_iter().map(|oid| (self.growth(oid), oid)));
+        growths.sort_unstable();
+        for (growth, oid) in growths {
+            let is_new = !self.database.login.rows.has(&oid.to_be_bytes());
+            match growth {
+                Growth::Bytes(bytes) if bytes <= room => {
                     room -= bytes;
                     self.new_in_session.extend(is_new.then_some(oid));
                 }
                 _ if is_new => {}
-                _ => Box::pin(self.move_to_map(oid)).await?,
+                _ => room += Box::pin(self.move_to_map(oid)).await? as isize,
             }
         }
         Ok(())
@@ -186,7 +202,7 @@ impl Transaction {
 
     /// Takes the session's part out of the writes of a commit. Fails if a new key exists.
     pub(super) fn split_commit(&self, writes: &mut Vec<Write>) -> Result<SessionCommit, Refusal> {
-        let relations = lock(&self.database.login.rows.0);
+        let relations = lock(&self.database.login.rows.relations);
         if relations.is_empty() && self.new_in_session.is_empty() {
             return Ok(SessionCommit::default());
         }
@@ -237,66 +253,108 @@ impl Transaction {
         ));
     }
 
-    /// Fails if a transaction in the past has another definition than the one that the keys have.
-    fn check_present_definition(&self, oid: u32) -> Result<()> {
-        let then = self.snapshot.catalog.relations.get(&oid);
-        if self.reads_past && then != self.database.snapshot().catalog.relations.get(&oid) {
+    /// Fails if a relation is a temporary one of the session, and neither the session nor the map
+    /// has rows that fit its definition at a time in the past.
+    fn check_past(&self, oid: u32, time: Timestamp) -> Result<()> {
+        let catalog = &self.snapshot.catalog;
+        let Some(then) = catalog.relations.get(&oid) else { return Ok(()) };
+        let login = &self.database.login;
+        if !is_temporary_of(login, catalog, then) {
+            return Ok(());
+        }
+        let is_lost = match self.database.snapshot().catalog.relations.get(&oid) {
+            None => true,
+            Some(now) if login.rows.has(&oid.to_be_bytes()) => now != then,
+            Some(_) => lock(&login.rows.moves).get(&oid).is_some_and(|moved| time < *moved),
+        };
+        if is_lost {
             fail!(SNAPSHOT_TOO_OLD, "snapshot too old: a temporary table has changed since");
         }
         Ok(())
     }
 
-    /// Returns the most memory that the commit adds to a relation, unless that belongs in the map.
-    fn growth(&self, relation: &Relation) -> Option<usize> {
-        let span = prefix_span(&relation.oid().to_be_bytes());
+    fn growth(&self, oid: u32) -> Growth {
+        let relations = lock(&self.database.login.rows.relations);
+        let keys = relations.get(&oid);
+        let Some(relation) = self.snapshot.catalog.relations.get(&oid) else {
+            return Growth::Bytes(-(keys.map_or(0, |it| it.memory.used) as isize));
+        };
+        let prefix = oid.to_be_bytes();
+        let span = prefix_span(&prefix);
         // ALTER DOMAIN checks all rows with its type, whichever session runs it.
         let has_domain = relation.columns().iter().any(|it| it.domain.is_some());
         if has_domain || self.buffer.has_runs() && self.buffer.may_have_writes_in(&span) {
-            return None;
+            return Growth::Leaves;
         }
-        let no_runs = Found::default();
-        let writes = self.buffer.writes_in(&span, &no_runs);
-        // A removal counts too, so a table moves if batches of a new index have used all room.
-        Some(writes.map(|(key, it)| entry_bytes(key, it.value.as_deref().unwrap_or(&[]))).sum())
+        let no_entries = BTreeMap::new();
+        let entries = keys.map_or(&no_entries, |it| &it.entries);
+        let mut added = 0;
+        let mut freed = 0;
+        if self.buffer.has_cleared_since(Mark::default(), &prefix) {
+            let cleared = entries.iter().filter(|(key, _)| self.buffer.is_cleared(key));
+            freed = cleared.map(|(key, old)| entry_bytes(key, old)).sum();
+        }
+        for (key, write) in self.buffer.writes_in(&span, &Found::default()) {
+            added += write.value.as_ref().map_or(0, |new| entry_bytes(key, new));
+            if !self.buffer.is_cleared(key) {
+                freed += entries.get(key).map_or(0, |old| entry_bytes(key, old));
+            }
+        }
+        Growth::Bytes(added as isize - freed as isize)
     }
 
-    async fn move_to_map(&mut self, oid: u32) -> Result<()> {
+    /// Moves a relation, and returns the memory that this frees.
+    async fn move_to_map(&mut self, oid: u32) -> Result<usize> {
+        let rows = &self.database.login.rows;
         // Without the relation, the session passes the batches on to the map.
-        let keys = lock(&self.database.login.rows.0).remove(&oid).expect("The session has it.");
-        let outcome = self.copy_to_map(oid, &keys).await;
-        if outcome.is_err() {
-            lock(&self.database.login.rows.0).insert(oid, keys);
+        let keys = lock(&rows.relations).remove(&oid).expect("The session has it.");
+        match self.copy_to_map(oid, &keys).await {
+            Ok(time) => {
+                let catalog = self.database.snapshot().catalog;
+                let mut moves = lock(&rows.moves);
+                moves.retain(|oid, _| catalog.relations.contains_key(oid));
+                moves.insert(oid, time);
+                Ok(keys.memory.used)
+            }
+            Err(error) => {
+                lock(&rows.relations).insert(oid, keys);
+                Err(error)
+            }
         }
-        outcome
     }
 
-    async fn copy_to_map(&self, oid: u32, keys: &Keys) -> Result<()> {
+    /// Copies keys in batches, and returns the time of the last one.
+    async fn copy_to_map(&self, oid: u32, keys: &Keys) -> Result<Timestamp> {
         let most_bytes = BATCH_BYTES.min(self.database.limits.transaction_bytes / 2);
         let mut entries = keys.entries.iter().peekable();
-        let mut is_first = true;
-        while is_first || entries.peek().is_some() {
-            let mut batch = self.helper();
-            // After a drop by another session, nothing would remove the keys.
-            let relation = batch.snapshot.catalog.relations.get(&oid).cloned();
-            batch.note_use(&relation.ok_or_else(related_change)?);
-            if std::mem::take(&mut is_first) {
-                batch.buffer.clear(&oid.to_be_bytes());
+        let mut batch = self.helper();
+        let relation = batch.snapshot.catalog.relations.get(&oid).cloned();
+        let relation = relation.ok_or_else(related_change)?;
+        batch.buffer.clear(&oid.to_be_bytes());
+        loop {
+            // Another session may have dropped the table, or rewritten only the earlier batches.
+            if batch.snapshot.catalog.relations.get(&oid) != Some(&relation) {
+                return Err(related_change());
             }
+            batch.note_use(&relation);
             for (key, value) in entries.by_ref().take(self.database.sizes.part_keys) {
                 batch.buffer.write_back(key.clone(), Some(value.clone()));
                 if batch.buffer.budget().used > most_bytes {
                     break;
                 }
             }
-            if let Err(refusal) = batch.commit().await? {
-                if let Refusal::Unknown(_) = refusal {
-                    // The batch could still arrive, and overwrite those of a later move.
-                    self.end_session_in_doubt();
+            match batch.commit().await? {
+                Ok(_) if entries.peek().is_some() => batch = self.helper(),
+                Ok(time) => return Ok(time.expect("Each batch has a write.")),
+                Err(refusal) => {
+                    if let Refusal::Unknown(_) = refusal {
+                        // The batch could still arrive, and overwrite those of a later move.
+                        self.end_session_in_doubt();
+                    }
+                    return Err(self.signal.termination().unwrap_or(refusal_error(refusal)));
                 }
-                return Err(self.signal.termination().unwrap_or(refusal_error(refusal)));
             }
         }
-        Ok(())
     }
 }
 
@@ -306,7 +364,7 @@ impl SessionCommit {
     }
 
     pub fn apply(self, database: &Store) {
-        let mut relations = lock(&database.login.rows.0);
+        let mut relations = lock(&database.login.rows.relations);
         relations.extend(self.created.into_iter().map(|oid| (oid, Keys::new(database))));
         for write in self.writes {
             let (Write::Put(key, _)
@@ -371,6 +429,10 @@ impl Keys {
         self.memory.release(freed);
         self.share.release(freed);
     }
+}
+
+fn is_temporary_of(login: &Login, catalog: &Catalog, relation: &Relation) -> bool {
+    lock(&login.temporary).as_deref() == Some(catalog.object_name(relation.properties().schema))
 }
 
 fn bounds(span: &Span) -> (Bound<&Bytes>, Bound<&Bytes>) {

@@ -51,6 +51,8 @@ pub struct TestMap {
     pub during_try: Mutex<Option<Action>>,
     /// What happens before a commit, and the number of commits before that one.
     pub before_commit: Mutex<Option<(usize, Action)>>,
+    /// What happens while the response to the next commit is in flight.
+    pub after_commit: Mutex<Option<Action>>,
 }
 
 impl Map for TestMap {
@@ -108,6 +110,15 @@ impl Map for TestMap {
             && let Some(refusal) = self.scan_refusal.lock().unwrap().take()
         {
             return Box::pin(async { Err(refusal) });
+        }
+        if matches!(request, Request::Commit { .. })
+            && let Some(action) = self.after_commit.lock().unwrap().take()
+        {
+            return Box::pin(async {
+                let response = self.inner.call(request).await;
+                action();
+                response
+            });
         }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();

@@ -210,6 +210,83 @@ fn the_definitions_of_other_sessions_reach_temporary_rows() {
 }
 
 #[test]
+fn a_cascading_drop_by_another_session_keeps_all_other_values() {
+    let function = "create function s.f(int) returns int immutable language sql return $1 + 1";
+    let generated = "k int generated always as (s.f(u)) stored primary key";
+    let label = "k s.e default 'a', primary key (k, u)";
+    for (key, removal) in [
+        (label, "drop type s.e cascade"),
+        (label, "alter type s.e add value 'b' before 'a'; drop schema s cascade"),
+        ("k s.d default 1, primary key (u, k)", "drop domain s.d cascade"),
+        ("k citext default 'a', primary key (k, u)", "drop extension citext cascade"),
+        (generated, "drop function s.f cascade"),
+    ] {
+        for session_bytes in [None, Some(0)] {
+            let (map, _, mut owner) = start(session_bytes);
+            let mut other = connect(&other_node(&map));
+            run(&mut other, "create schema s; create type s.e as enum ('a')");
+            run(&mut other, &format!("create domain s.d int; create extension citext; {function}"));
+            run(&mut owner, &format!("create temp table t (u int unique, {key})"));
+            run(&mut owner, "insert into t (u) values (1), (2)");
+            run(&mut owner, "alter table t add w int not null default 7; create index on t (w)");
+            assert!(!run(&mut other, removal).contains("ERROR"), "{removal}");
+            assert_eq!(run(&mut owner, "table t order by u"), "1|7\n2|7", "{removal}");
+            run(&mut owner, "update t set u = 3 where u = 1; insert into t values (1, 8)");
+            let by_index = "select * from t where w = 7 order by u";
+            assert_eq!(run(&mut owner, by_index), "2|7\n3|7", "{removal}");
+            run(&mut owner, "delete from t where u = 2; alter table t add primary key (w)");
+            assert_eq!(run(&mut owner, "table t order by w"), "3|7\n1|8", "{removal}");
+        }
+    }
+}
+
+#[test]
+fn a_move_starts_again_if_another_session_rewrites_its_first_part() {
+    let map = Arc::<TestMap>::default();
+    let mut sizes = Sizes::default();
+    sizes.session_bytes = Some(50_000);
+    sizes.part_keys = 30;
+    let database = Database::with_sizes(map.clone(), Limits::default(), sizes);
+    let mut owner = connect(&database);
+    let mut other = connect(&database);
+    run(&mut other, "create type e as enum ('a')");
+    run(&mut owner, "create temp table t (k e default 'a', u int, v text, primary key (k, u))");
+    run(&mut owner, &format!("create index on t (v); {FILL}"));
+    run(&mut owner, "begin; insert into t (u, v) select generate_series(101, 200), 'y'");
+    *map.after_commit.lock().unwrap() = Some(Box::new(move || {
+        assert!(run(&mut other, "drop type e cascade").ends_with("DROP TYPE"));
+    }));
+    assert_eq!(run(&mut owner, "commit"), "ERROR:  40001");
+    run(&mut owner, "insert into t select generate_series(101, 200), 'y'");
+    assert_eq!(stored_rows(&map).len(), 400);
+    assert_eq!(run(&mut owner, "select count(*), sum(u) from t where v = 'x'"), "100|5050");
+}
+
+#[test]
+fn the_past_before_a_move_or_a_drop_is_refused() {
+    let (map, _, mut session) = start(Some(50_000));
+    run(&mut session, &format!("{TABLE}; {FILL}; create temp table dropped as select 1"));
+    run(&mut session, "create temp table replaced as select 1");
+    wait(map.sleep(Duration::from_secs(60)));
+    run(&mut session, "insert into t (u) select generate_series(101, 1000)");
+    run(&mut session, "drop table dropped, replaced; create temp table replaced as select 2");
+    let mut in_past = |text| {
+        run(&mut session, "begin; set local spanner.read_staleness = '10s'");
+        let answer = run(&mut session, text);
+        run(&mut session, "rollback");
+        answer
+    };
+    for query in
+        ["select count(*) from t", "select u from t where k = 1", "table dropped", "table replaced"]
+    {
+        assert_eq!(in_past(query), "ERROR:  72000", "{query}");
+    }
+    wait(map.sleep(Duration::from_secs(20)));
+    run(&mut session, "delete from t; set spanner.read_staleness = '10s'");
+    assert_eq!(run(&mut session, "select count(*) from t"), "1000");
+}
+
+#[test]
 fn the_past_shows_the_present_rows_of_an_unchanged_temporary_table() {
     let (map, _, mut session) = start(None);
     run(&mut session, "create temp table t (k int)");
@@ -240,13 +317,49 @@ fn statistics_and_sizes_count_temporary_rows() {
 }
 
 #[test]
-fn an_index_of_temporary_rows_can_be_built_in_batches() {
-    let map = Arc::<TestMap>::default();
+fn a_new_index_or_column_keeps_to_the_memory_of_its_session() {
     let mut sizes = Sizes::default();
     sizes.staged_bytes = Some(0);
     sizes.page_rows = 3;
-    let database = Database::with_sizes(map.clone(), Limits::default(), sizes);
+    sizes.session_bytes = Some(50_000);
+    let database = Database::with_sizes(Arc::<TestMap>::default(), Limits::default(), sizes);
     replay(&mut connect(&database), TRANSCRIPT);
+    let column = format!("alter table t add w text default '{}'", "y".repeat(2000));
+    for definition in ["create index on t (v)", &column] {
+        let mut session = connect(&database);
+        run(&mut session, &format!("{TABLE}; {FILL}"));
+        let held = database.held_bytes();
+        let failing = "create index concurrently on t ((1 / (100 - u)))";
+        assert_eq!(run(&mut session, failing), "ERROR:  22012");
+        assert_eq!(database.held_bytes(), held);
+        run(&mut session, &format!("begin; {definition}; rollback"));
+        assert_eq!(database.held_bytes(), held);
+        assert!(!run(&mut session, definition).contains("ERROR"));
+        assert!(database.held_bytes() < 1000);
+        assert_eq!(run(&mut session, "select count(*) from t where v = 'x'"), "100");
+    }
+}
+
+#[test]
+fn a_commit_whose_result_fits_moves_no_table() {
+    for change in [
+        "delete from t where u > 1",
+        "update t set v = 'y'",
+        "update t set k = -k, u = -u",
+        &format!("truncate t; {FILL}"),
+        &format!("drop table t; {TABLE}; {FILL}"),
+        "alter table t alter u type bigint",
+        "reindex table t",
+        "insert into earlier select k, u from t; delete from t",
+    ] {
+        let (map, database, mut session) = start(Some(45_000));
+        run(&mut session, "create temp table earlier (k int primary key, u int unique)");
+        run(&mut session, &format!("{TABLE}; {FILL}"));
+        assert!(database.held_bytes() > 30_000);
+        assert!(!run(&mut session, change).contains("ERROR"), "{change}");
+        assert_eq!(stored_rows(&map).len(), 0, "{change}");
+        assert!(database.held_bytes() <= 45_000, "{change}");
+    }
 }
 
 #[test]

@@ -266,8 +266,14 @@ impl Context {
         let result = self.rewrite_rows(oid, assignments).await;
         self.routines.rewritten = None;
         result?;
+        let table = self.table(oid)?;
+        let names = self.namespace();
+        // Rows in the memory of another session stay as they are. Only a cascading drop reaches
+        // their table, and that changes no type.
+        let is_of_other_session = names.catalog.is_temporary(&table.properties)
+            && names.scope.temporary != Some(table.properties.schema);
         // Each row now has all columns, and a missing value may be of an earlier type.
-        if self.table(oid)?.has_missing_values() {
+        if table.has_missing_values() && !is_of_other_session {
             self.edit_table(oid, |it| it.columns.iter_mut().for_each(|it| it.missing = None))?;
         }
         Ok(())
