@@ -21,6 +21,8 @@ pub struct TestMap {
     pub inner: MemoryMap,
     pub files: Option<Box<dyn TemporaryFiles>>,
     pub calls: AtomicUsize,
+    /// The number of reads that take locks.
+    pub locking_reads: AtomicUsize,
     /// The microseconds that pass between two readings of the clock.
     pub step: AtomicU64,
     nodes: AtomicUsize,
@@ -49,11 +51,16 @@ pub struct TestMap {
     pub during_try: Mutex<Option<Action>>,
     /// What happens before a commit, and the number of commits before that one.
     pub before_commit: Mutex<Option<(usize, Action)>>,
+    /// What happens while the response to the next commit is in flight.
+    pub after_commit: Mutex<Option<Action>>,
 }
 
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
+        if matches!(&request, Request::Read { view, .. } if view.locker().is_some()) {
+            self.locking_reads.fetch_add(1, SeqCst);
+        }
         if self.is_down.load(SeqCst) {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }
@@ -103,6 +110,15 @@ impl Map for TestMap {
             && let Some(refusal) = self.scan_refusal.lock().unwrap().take()
         {
             return Box::pin(async { Err(refusal) });
+        }
+        if matches!(request, Request::Commit { .. })
+            && let Some(action) = self.after_commit.lock().unwrap().take()
+        {
+            return Box::pin(async {
+                let response = self.inner.call(request).await;
+                action();
+                response
+            });
         }
         let is_refused = matches!(request, Request::Commit { .. })
             && self.spared.fetch_update(SeqCst, SeqCst, |it| it.checked_sub(1)).is_err();
