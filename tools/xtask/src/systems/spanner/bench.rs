@@ -2,6 +2,8 @@
 //! commit once it is on two disks. Each has its default isolation level.
 
 use std::path::Path;
+use std::thread;
+use std::time::Instant;
 
 use anyhow::Result;
 
@@ -22,6 +24,14 @@ pub const RATES: Benchmark = Benchmark {
     about: "pgbench's workloads with 16 clients, on --writes accounts: scale 10 by default",
     has_peer: true,
     round: |round, samples| round.contenders.iter().try_for_each(|it| rates(round, it, samples)),
+};
+
+/// The rates with the defaults of `synod postgres`.
+pub const PRESET: Benchmark = Benchmark {
+    name: "preset",
+    about: "the same with the defaults of `synod postgres`, and with clients at all nodes",
+    has_peer: true,
+    round: |round, samples| round.contenders.iter().try_for_each(|it| preset(round, it, samples)),
 };
 
 /// The cost of many ranges.
@@ -68,7 +78,7 @@ pub struct Target<'a> {
 fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
     let servers = Servers::start(contender)?;
     let target = Target { name: contender.name, port: servers.port(), cluster: servers.cluster() };
-    let began = std::time::Instant::now();
+    let began = Instant::now();
     initialize(round, target.port)?;
     samples.add_detail(target.name, "pgbench -i", "seconds", began.elapsed().as_secs_f64());
     for workload in WORKLOADS {
@@ -81,6 +91,52 @@ fn rates(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<
         }
     }
     Ok(())
+}
+
+fn preset(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {
+    let servers = if contender.is_peer {
+        Servers::start(contender)?
+    } else {
+        Servers::Synod(Cluster::start(&contender.program, |node| _ = node.arg("--postgres"))?)
+    };
+    let target = Target { name: contender.name, port: servers.port(), cluster: servers.cluster() };
+    let began = Instant::now();
+    let rows = initialize(round, target.port)?;
+    let per_second = |began: Instant| rows as f64 / began.elapsed().as_secs_f64();
+    samples.add(target.name, "pgbench -i: rows", "per second", per_second(began));
+    for workload in WORKLOADS {
+        let point = format!("{workload}: transactions");
+        let words = format!("-b {workload} -M prepared -c 16");
+        if let Some(rate) = target.measure(round, &point, &words, samples)? {
+            samples.add(target.name, &point, "per second", rate);
+        }
+    }
+    let point = "tpcb-like, at all nodes: transactions";
+    if let Some(cluster) = target.cluster
+        && round.size.includes(point)
+    {
+        rate_at_all_nodes(cluster, 1)?;
+        let rate = rate_at_all_nodes(cluster, round.size.seconds)?;
+        samples.add(target.name, point, "per second", rate);
+    }
+    let began = Instant::now();
+    query(target.port, "CREATE INDEX ON pgbench_accounts (abalance, aid)")?;
+    samples.add(target.name, "CREATE INDEX: rows", "per second", per_second(began));
+    Ok(())
+}
+
+/// Returns the transactions a second of TPC-B, with the 16 clients spread over the nodes.
+fn rate_at_all_nodes(cluster: &Cluster, seconds: u64) -> Result<f64> {
+    let run = |port: u16, clients: u32| {
+        let words = format!("-b tpcb-like -M prepared -c {clients} -n --max-tries=0 -T {seconds}");
+        figure(&pgbench(port, &words)?.read()?, "tps =")
+    };
+    thread::scope(|scope| {
+        let shares = cluster.ports.into_iter().zip([6, 5, 5]);
+        let runs =
+            Vec::from_iter(shares.map(|(port, count)| scope.spawn(move || run(port, count))));
+        runs.into_iter().map(|it| it.join().expect("A run does not panic.")).sum()
+    })
 }
 
 fn ranges(round: &Round, contender: &Contender, samples: &mut Samples) -> Result<()> {

@@ -25,6 +25,7 @@ pub const SYSTEM: System = System {
     peer: || postgres::program("postgres"),
     benchmarks: &[
         bench::RATES,
+        bench::PRESET,
         queries::QUERIES,
         tpch::TPCH,
         bench::RANGES,
