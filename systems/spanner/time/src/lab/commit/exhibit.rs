@@ -10,7 +10,7 @@ use simulator::timed::{MILLIS, SECONDS};
 use simulator::{Scale, SystemModel, Timing};
 
 use super::client::Client;
-use super::interface::{CLIENT, Transaction};
+use super::interface::{CLIENT, Mutant, Transaction};
 use super::monitor::StrictSerializability;
 use super::range::{Lock, Range};
 use super::{Clock, CommitNode, Role, costs};
@@ -19,12 +19,15 @@ use super::{Clock, CommitNode, Role, costs};
 const BEGINNING: u64 = 10;
 
 parameters! {
-    /// The clocks of all nodes, in milliseconds.
+    /// The clocks of all nodes, in milliseconds, and the kind of their commits.
     pub struct Clocks {
         /// The bound on its error that a clock claims.
         epsilon: u8 = 1 => [4],
         /// By how much more than that bound a clock is wrong.
         excess: u8 = 0,
+        /// Whether a transaction in both ranges commits in one round. The mutants of that commit
+        /// imply it.
+        one_round: bool = false => [true],
     }
 }
 
@@ -96,6 +99,13 @@ impl Exhibit for CommitNode {
             state_space!(nodes = 3, settings = "writes=0 copies=2 snapshots=0", states = 2_696),
             state_space!(nodes = 3, settings = "quick", states = 27_488),
             state_space!(nodes = 3, settings = "writes=1 pairs=1", states = 56_285, depth = 20),
+            state_space!(nodes = 3, settings = "one_round=true writes=0 pairs=1", states = 10_903),
+            state_space!(
+                nodes = 3,
+                settings = "one_round=true writes=0 copies=2 snapshots=0",
+                states = 26_963
+            ),
+            state_space!(nodes = 3, settings = "one_round=true writes=1 pairs=1", states = 245_880),
         ],
         steps: &[
             shortest!(mutant = "no-commit-wait", nodes = 3, steps = 8),
@@ -119,8 +129,37 @@ impl Exhibit for CommitNode {
                 steps = 17
             ),
             shortest!(mutant = "no-wounds", nodes = 3, settings = "writes=0 pairs=2", steps = 4),
+            shortest!(
+                mutant = "presumes-abort",
+                nodes = 3,
+                settings = "writes=1 pairs=1",
+                steps = 11
+            ),
+            shortest!(
+                mutant = "allows-late-vote",
+                nodes = 3,
+                settings = "writes=1 pairs=1",
+                steps = 13
+            ),
+            shortest!(
+                mutant = "forgets-commit",
+                nodes = 3,
+                settings = "writes=1 pairs=1",
+                steps = 17
+            ),
         ],
-        runs: &[("*", 80)],
+        runs: &[
+            ("no-commit-wait", 80),
+            ("reads-at-earliest", 80),
+            ("ignores-prepared", 80),
+            ("forgets-reads", 80),
+            ("no-read-locks", 80),
+            ("no-wounds", 80),
+            ("presumes-abort", 80),
+            ("allows-late-vote", 80),
+            // The outcome must reach the participant before a poll, and the coordinator after it.
+            ("forgets-commit", 1_000),
+        ],
         sizes: &[3],
         sound: 30,
         ..Pinned::USUAL
@@ -129,8 +168,9 @@ impl Exhibit for CommitNode {
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
         let (epsilon, excess) = (u64::from(lab.own.epsilon), u64::from(lab.own.excess));
         let clock = Clock { epsilon, error: epsilon + excess };
+        let has_one_round = lab.own.one_round || lab.mutant.is_some_and(Mutant::needs_one_round);
         let role = match node {
-            CLIENT => Role::Client(Client::new(clock, lab.mutant)),
+            CLIENT => Role::Client(Client::new(clock, lab.mutant, has_one_round)),
             _ => Role::Range(Range::new(node, clock, lab.mutant)),
         };
         CommitNode { role }

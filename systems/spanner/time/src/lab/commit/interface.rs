@@ -65,12 +65,16 @@ pub enum Message {
     Wound(Transaction),
     /// The coordinator's decision: a timestamp, or `None` for an abort.
     Outcome(Id, Option<Timestamp>),
+    /// Begins a commit in one round, at this time or later. The range sends its vote to the client.
+    Propose(Transaction, Timestamp),
+    /// Asks a participant to send its vote to the coordinator, or never to vote.
+    Poll(Transaction),
 }
 
-/// The timer of a range.
+/// The timer of a range or of the client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Timer {
-    /// The coordinator reads its clock again.
+    /// The node that has found the timestamp reads its clock again.
     CommitWait(Id),
 }
 
@@ -89,6 +93,19 @@ named! {
         NoReadLocks,
         /// An older transaction waits for a younger one.
         NoWounds,
+        /// In one round, a coordinator that has voted aborts without asking for the other vote.
+        PresumesAbort,
+        /// In one round, a participant says that it has not voted, and then votes.
+        AllowsLateVote,
+        /// In one round, a participant that has applied a commit says that it has not voted.
+        ForgetsCommit,
+    }
+}
+
+impl Mutant {
+    /// Returns whether it breaks a rule of the commit in one round.
+    pub(super) fn needs_one_round(self) -> bool {
+        matches!(self, Mutant::PresumesAbort | Mutant::AllowsLateVote | Mutant::ForgetsCommit)
     }
 }
 
@@ -127,6 +144,8 @@ impl Display for Message {
             Message::Prepare(it) => write!(f, "Prepare #{}", it.id),
             Message::Prepared(it, at) => write!(f, "Vote #{} from {at}", it.id),
             Message::Wound(it) => write!(f, "Wound #{}", it.id),
+            Message::Propose(it, at) => write!(f, "Propose #{} from {at}", it.id),
+            Message::Poll(it) => write!(f, "Poll #{}", it.id),
             Message::Outcome(id, Some(at)) => write!(f, "Commit #{id} at {at}"),
             Message::Outcome(id, None) => write!(f, "Abort #{id}"),
         }

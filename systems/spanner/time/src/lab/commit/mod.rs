@@ -12,8 +12,15 @@
 //! answers a read only when no commit can still get an earlier timestamp. An older transaction
 //! wounds a younger one that has its lock, and a younger one waits, so there is no deadlock.
 //!
+//! With `one_round`, a transaction in both ranges commits as the served Spanner does, like
+//! CockroachDB's parallel commits (Taft et al. 2020). Each range sends its vote to the client. The
+//! transaction has committed once both have voted, at the greater timestamp, and the client does
+//! the commit wait. So a coordinator that has voted cannot abort a wounded transaction. It *polls*
+//! the participant, which repeats its vote, or else promises never to vote. The served Spanner
+//! recovers from a lost gateway in that way.
+//!
 //! Cost: two messages for each read. A commit takes two messages for one range and five for two,
-//! and waits for 2ε.
+//! or six in one round, and waits for 2ε.
 //!
 //! Model: perfect links, and no crashes, because a node stands for a replicated group. Each reading
 //! of a clock is too early or too late by a given error, as a choice decides.
@@ -84,8 +91,9 @@ impl Process for CommitNode {
     }
 
     fn timer(&mut self, Timer::CommitWait(id): Timer, out: &mut Out<Self>) {
-        if let Role::Range(range) = &mut self.role {
-            range.end_commit_wait(id, out);
+        match &mut self.role {
+            Role::Range(range) => range.end_commit_wait(id, out),
+            Role::Client(client) => client.end_commit_wait(id, out),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A range with one key: its versions, its lock, and its part in two-phase commit.
+//! A range with one key: its versions, its lock, and its part in commits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use super::interface::{CLIENT, Id, Message, Mutant, Timer, Timestamp, Transactio
 use super::{Clock, CommitNode};
 
 /// The time from one reading of the clock to the next during a commit wait.
-const WAIT: Duration = Duration::from_millis(1);
+pub(super) const WAIT: Duration = Duration::from_millis(1);
 
 /// A range.
 ///
@@ -24,6 +24,8 @@ pub(super) struct Range {
     pub(super) running: BTreeMap<Id, Part>,
     /// The transactions that have ended here. A late message must not lock anything for them.
     ended: BTreeSet<Id>,
+    /// The timestamps of those that have committed in one round. The coordinator may still poll.
+    committed: BTreeMap<Id, Timestamp>,
     /// The reads without locks that wait for a commit.
     reads: BTreeMap<Id, Timestamp>,
 }
@@ -36,7 +38,10 @@ pub(super) struct Part {
     pub(super) lock: Option<Lock>,
     /// At the coordinator, the timestamp in the vote of the other range.
     vote: Option<Timestamp>,
+    /// The least timestamp, if it commits in one round.
+    proposal: Option<Timestamp>,
     is_wounded: bool,
+    is_polling: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -47,7 +52,7 @@ pub(super) enum Phase {
     Reading,
     /// It waits for the lock of its write. A coordinator also waits for the vote.
     Preparing,
-    /// The participant has voted with this timestamp, and must keep its lock.
+    /// The range has voted with this timestamp, and must keep its lock.
     Prepared(Timestamp),
     /// The coordinator has chosen this timestamp, and waits until it has passed.
     Decided(Timestamp),
@@ -61,8 +66,8 @@ pub(super) enum Lock {
 
 impl Range {
     pub(super) fn new(me: NodeId, clock: Clock, mutant: Option<Mutant>) -> Range {
-        let (versions, running, ended, reads) = Default::default();
-        Range { me, clock, mutant, versions, last: 0, running, ended, reads }
+        let (versions, running, ended, committed, reads) = Default::default();
+        Range { me, clock, mutant, versions, last: 0, running, ended, committed, reads }
     }
 
     pub(super) fn message(&mut self, message: Message, out: &mut Out<CommitNode>) {
@@ -70,6 +75,11 @@ impl Range {
             Message::Lock(it) => self.update(it, |part| part.phase = Phase::Reading),
             Message::Prepare(it) => self.update(it, |part| part.phase = Phase::Preparing),
             Message::Prepared(it, at) => self.update(it, |part| part.vote = Some(at)),
+            Message::Propose(it, least) => self.update(it, |part| {
+                part.phase = Phase::Preparing;
+                part.proposal = Some(least);
+            }),
+            Message::Poll(it) => self.answer_poll(it, out),
             Message::Wound(it) => self.abort(it, out),
             Message::Outcome(id, at) => self.end(id, at),
             Message::Read(id, at) => {
@@ -116,8 +126,15 @@ impl Range {
 
     fn update(&mut self, transaction: Transaction, change: impl FnOnce(&mut Part)) {
         if !self.ended.contains(&transaction.id) {
-            let new =
-                Part { transaction, phase: Phase::Idle, lock: None, vote: None, is_wounded: false };
+            let new = Part {
+                transaction,
+                phase: Phase::Idle,
+                lock: None,
+                vote: None,
+                proposal: None,
+                is_wounded: false,
+                is_polling: false,
+            };
             change(self.running.entry(transaction.id).or_insert(new));
         }
     }
@@ -164,6 +181,16 @@ impl Range {
             Phase::Reading => {
                 part.phase = Phase::Idle;
                 out.send(CLIENT, Message::Value(id, self.value_at(Timestamp::MAX)));
+            }
+            Phase::Preparing if part.proposal.is_some() => {
+                let at = part.proposal.unwrap_or_default().max(self.last + 1);
+                part.phase = Phase::Prepared(at);
+                out.send(CLIENT, Message::Prepared(transaction, at));
+            }
+            // The poll has found the other vote, so the client may have found the same timestamp.
+            Phase::Prepared(own) if has_votes => {
+                part.phase = Phase::Decided(own.max(part.vote.unwrap_or_default()));
+                out.set(Timer::CommitWait(id), WAIT..WAIT);
             }
             Phase::Preparing if transaction.coordinator() != self.me => {
                 part.phase = Phase::Prepared(self.last + 1);
@@ -219,11 +246,39 @@ impl Range {
         }
     }
 
-    /// Aborts a transaction as its coordinator, unless it has decided.
+    /// Aborts a transaction as its coordinator, unless it has decided. After its own vote, the
+    /// transaction may have committed, so it polls the participant instead.
     fn abort(&mut self, transaction: Transaction, out: &mut Out<CommitNode>) {
-        let phase = self.running.get(&transaction.id).map(|part| part.phase);
-        if !matches!(phase, Some(Phase::Decided(_))) && !self.ended.contains(&transaction.id) {
-            self.announce(transaction, None, out);
+        match self.running.get_mut(&transaction.id) {
+            Some(Part { phase: Phase::Decided(_), .. } | Part { is_polling: true, .. }) => {}
+            Some(Part { phase: Phase::Prepared(_), is_polling, .. })
+                if self.mutant != Some(Mutant::PresumesAbort) =>
+            {
+                *is_polling = true;
+                let others = transaction.ranges().iter().filter(|range| *range != self.me);
+                others.for_each(|range| out.send(range, Message::Poll(transaction)));
+            }
+            _ if self.ended.contains(&transaction.id) => {}
+            _ => self.announce(transaction, None, out),
+        }
+    }
+
+    /// Tells the coordinator the vote or the timestamp of a transaction. Without either, it aborts
+    /// the transaction, which then never gets this vote.
+    fn answer_poll(&mut self, transaction: Transaction, out: &mut Out<CommitNode>) {
+        let (id, coordinator) = (transaction.id, transaction.coordinator());
+        let at = match self.running.get(&id) {
+            Some(Part { phase: Phase::Prepared(at), .. }) => Some(*at),
+            _ if self.mutant == Some(Mutant::ForgetsCommit) => None,
+            _ => self.committed.get(&id).copied(),
+        };
+        if let Some(at) = at {
+            return out.send(coordinator, Message::Prepared(transaction, at));
+        }
+        out.send(coordinator, Message::Outcome(id, None));
+        out.send(CLIENT, Message::Outcome(id, None));
+        if self.mutant != Some(Mutant::AllowsLateVote) {
+            self.end(id, None);
         }
     }
 
@@ -238,6 +293,9 @@ impl Range {
         self.ended.insert(id);
         let Some((part, at)) = self.running.remove(&id).zip(at) else { return };
         self.last = self.last.max(at);
+        if part.proposal.is_some() {
+            self.committed.insert(id, at);
+        }
         if part.transaction.writes.contains(self.me) {
             self.versions.insert(at, id);
         }
