@@ -24,8 +24,9 @@ use crate::routes::Route;
 use crate::spans::Key;
 
 /// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, format 2
-/// names no files, format 3 stages no writes, and format 4 flushes no incoming state.
-pub const FORMAT: u32 = 5;
+/// names no files, format 3 stages no writes, format 4 flushes no incoming state, and format 5 has
+/// no votes.
+pub const FORMAT: u32 = 6;
 
 /// An operation of the cluster's own log, which has the members.
 pub type MemberOperation =

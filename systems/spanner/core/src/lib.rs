@@ -5,7 +5,7 @@
 //! its keys. A [`Node`] has three roles:
 //! - As a **replica** it applies the logs of some ranges (`range/`).
 //! - As the **leader** of a range it keeps the locks, assigns timestamps, and takes part in
-//!   two-phase commit (`leader/`).
+//!   commits across ranges (`leader/`).
 //! - As the **gateway** of its own clients it routes their calls, drives their commits, and does
 //!   the commit wait (`gateway/`).
 //!
@@ -32,8 +32,8 @@
 //! lease. After a crash, writes wait for the rest of the lease, at most 2 s. A leader that hands
 //! its role over ends its lease first.
 //!
-//! **The gateway does the commit wait.** The wait begins with the call, so it overlaps both rounds
-//! of the log. Leaders release locks when they apply a commit, which is earlier than in the paper.
+//! **The gateway does the commit wait.** The wait begins with the call, so it overlaps the rounds
+//! of the log. Leaders release locks when they learn of a commit, earlier than in the paper.
 //! Each read therefore returns the latest timestamp that it reflects, and its gateway waits for
 //! that too. So no client learns of a version before its timestamp has passed.
 //!
@@ -59,12 +59,13 @@
 //! | a locking read of a recent commit | one more, to the ranges read before | the same |
 //! | a read at a past time | none, or one within the region | none |
 //! | a commit in one range | one | one |
-//! | a commit in several ranges | two | two |
+//! | a small commit in several ranges | one | one; see `gateway/votes.rs` |
+//! | any other commit in several ranges | two | two |
 //! | a commit without writes | one, which checks the locks | none |
 //!
 //! A gateway that has one of three replicas saves a round trip, because the last round of the log
-//! brings it the outcome. A participant logs the outcome of a small commit with its next entry; see
-//! `leader/early_release.rs`.
+//! brings it the outcome or the votes. A participant logs the outcome of a small commit with its
+//! next entry; see `leader/early_release.rs`.
 //!
 //! Idle ranges send and save nothing. While others are written, they log their safe time at most
 //! once a second. Snapshots travel in parts of 256 KiB, and share a window of 5 MiB per peer with

@@ -22,6 +22,8 @@ pub struct Local {
     pub localities: Localities,
     /// Whether all members know the staging of large commits.
     pub may_stage: bool,
+    /// Whether all members are known to read the commands and messages of format 6.
+    pub may_use_format_6: bool,
     /// The keys that its leaders had locked by their hashes at the last tick.
     pub hashed_locks: usize,
 }

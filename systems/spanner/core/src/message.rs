@@ -13,7 +13,7 @@ use spanner_keys::{Lock, Page, Read, Refusal, Span, Timestamp};
 
 use crate::locality::Locality;
 use crate::names::{CommitId, Contender, RangeId, Token, TransactionId};
-use crate::range::{RangeCommand, RangePart, Settled, Verdict, Writes};
+use crate::range::{RangeCommand, RangePart, Settled, Verdict, Vote, Writes};
 use crate::registry::Member;
 use crate::routes::Route;
 use crate::spans::{Key, Shown};
@@ -177,7 +177,7 @@ pub enum RangeRequest {
     Read(Arc<Reads>),
     Piece(Arc<Piece>),
     /// Asks the coordinator, which has this key, for the outcome of a commit. It aborts the commit
-    /// if there is none. A participant names itself.
+    /// if there is none, unless all votes may be logged. A participant names itself.
     Inquire(CommitId, Bytes, Option<RangeId>),
     /// Tells a participant the outcome. A coordinator that awaits the result names itself.
     Resolve(CommitId, Option<Timestamp>, Option<RangeId>),
@@ -202,6 +202,11 @@ pub enum RangeRequest {
     Unlock(TransactionId, u64),
     /// Makes the locks of a transaction shared, if it has asked for one after this call.
     Downgrade(TransactionId, u64),
+    /// Asks for the vote with this key, for the named coordinator. The participant aborts the
+    /// commit if it has none.
+    Poll(CommitId, Bytes, RangeId),
+    /// Tells the coordinator the timestamp of the vote with this key, or that there will be none.
+    Polled(CommitId, Bytes, Option<Timestamp>),
 }
 
 /// A change of a range that would otherwise follow from its size, its load or the balance.
@@ -254,6 +259,9 @@ pub enum Step {
     Commit(Timestamp, Vec<Span>),
     /// Like `Prepare`, for a large commit. The replicas may move its changes to files.
     Stage(Bytes),
+    /// Like `Prepare`, for a commit in one round. The transaction commits once all pieces have
+    /// taken this step.
+    Vote(Bytes, Vote),
 }
 
 /// The answer of a leader.
@@ -350,12 +358,16 @@ impl Display for RangeRequest {
                     Step::Prepare(_) => "Prepare",
                     Step::Stage(_) => "Stage",
                     Step::Commit(..) => "Commit",
+                    Step::Vote(..) => "Vote",
                 };
                 write!(f, "{step} {} of {} {}", piece.commit, piece.owner.id, Shown(&piece.span))
             }
             RangeRequest::Inquire(commit, ..) => write!(f, "Inquire {commit}"),
             RangeRequest::Resolve(commit, at, _) => write!(f, "Resolve {commit} {}", Verdict(*at)),
             RangeRequest::Resolved(commit, span) => write!(f, "Resolved {commit} {}", Shown(span)),
+            RangeRequest::Poll(commit, key, _) => write!(f, "Poll {commit} {}", Key(key)),
+            RangeRequest::Polled(commit, _, Some(at)) => write!(f, "Polled {commit} at {}", at.0),
+            RangeRequest::Polled(commit, _, None) => write!(f, "Polled {commit} in vain"),
             RangeRequest::Release(transaction) => write!(f, "Release {transaction}"),
             RangeRequest::Unlock(owner, call) => write!(f, "Unlock {owner} since #{call}"),
             RangeRequest::Ended(owners) => write!(f, "Ended {} owners", owners.len()),

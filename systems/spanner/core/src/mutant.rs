@@ -35,5 +35,9 @@ named! {
         RemovesFilesEarly,
         /// A file is removed while a transfer still needs it.
         RemovesSentFiles,
+        /// A coordinator aborts a commit in one round without asking for the other votes.
+        PresumesAbort,
+        /// A participant says that it has not voted, and logs nothing that prevents a late vote.
+        AllowsLateVote,
     }
 }

@@ -149,7 +149,7 @@ pub struct Settings {
     /// The size in bytes above which a range splits.
     pub split_bytes: u64,
     /// The size in bytes below which the only range does not split for its size, nor for a load
-    /// that comes from its leader's own node. Every commit then has one phase.
+    /// that comes from its leader's own node. Every commit then has one entry.
     pub first_split_bytes: u64,
     /// The number of requests in `load_window` above which a range splits.
     pub split_load: u64,

@@ -2,7 +2,8 @@
 //!
 //! The gateway cuts the writes and claims into pieces. One of them has the *anchor*, a key that
 //! names the coordinator. All others are prepared first. The last piece then commits at the
-//! coordinator in one entry, so a small transaction in one range has only that step.
+//! coordinator in one entry, so a small transaction in one range has only that step. A small one in
+//! several ranges sends all its pieces at once instead; see `votes.rs`.
 //!
 //! The writes of a large commit arrive in parts. The first part chooses the anchor, and has all
 //! claims. The pieces of each part are prepared before the next one comes, so the gateway holds
@@ -29,6 +30,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use spanner_keys::{Part, Refusal, Request, Response, Span, Timestamp, Transaction, feed};
 
+use super::votes::Rounds;
 use super::{Context, Ending, Flight, Gateway, Requests};
 use crate::interface::Parent;
 use crate::message::{Answer, Claim, Piece, RangeRequest, Step};
@@ -41,7 +43,7 @@ use crate::settings::Settings;
 use crate::spans::Keys;
 
 /// The full pieces of a commit that are in flight at a time.
-const MAX_FULL_PIECES: usize = 4;
+pub(super) const MAX_FULL_PIECES: usize = 4;
 
 /// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
 const SMALL_BYTES: u64 = 64 << 10;
@@ -58,19 +60,20 @@ pub(super) struct Commit {
     known: Timestamp,
     now: Timestamp,
     /// The key that names the coordinator, unless the transaction has no writes.
-    anchor: Option<Bytes>,
-    todo: Vec<Portion>,
+    pub anchor: Option<Bytes>,
+    pub todo: Vec<Portion>,
     /// Whether a further part follows.
     is_partial: bool,
     size: Size,
     /// The piece with the anchor, while it waits for the others.
-    last: Option<(Span, Writes, Vec<Claim>)>,
-    participants: Vec<(RangeId, Span)>,
+    pub last: Option<(Span, Writes, Vec<Claim>)>,
+    pub participants: Vec<(RangeId, Span)>,
     /// The number of participants from which the pieces of a range share a span.
     named_pieces: usize,
     /// The earliest timestamp that all participants allow.
-    least: Timestamp,
-    /// Whether the coordinator was asked to commit. From then on only it knows the outcome.
+    pub least: Timestamp,
+    pub rounds: Rounds,
+    /// Whether the coordinator was asked to commit or to vote. From then on only it can abort.
     pub has_asked: bool,
     /// Why the commit should abort, and the time that this reveals.
     failure: Option<(Refusal, Timestamp)>,
@@ -103,6 +106,13 @@ impl Commit {
             requests.flights.clear();
         }
         None
+    }
+
+    /// Begins to abort a commit whose votes may be logged. Returns false for any other commit, and
+    /// for one that is aborting already.
+    pub fn retract(&mut self, refusal: Refusal, requests: &mut Requests) -> bool {
+        let is_open = self.has_asked && self.last.is_some() && self.failure.is_none();
+        is_open && self.fail(refusal, Timestamp(0), requests).is_none()
     }
 
     pub fn take_answer(
@@ -145,23 +155,35 @@ impl Commit {
     /// Lets a piece be cut and sent again, because its route has changed.
     pub fn take_back(&mut self, flight: &Flight, cx: &Context<'_, impl Parent>) -> Option<Ending> {
         let RangeRequest::Piece(piece) = &flight.request else { return None };
-        self.todo.push(Portion::new(Writes::clone(&piece.writes), piece.claims.clone()));
+        self.rounds = Rounds::Two;
+        if piece.writes.is_empty() && piece.claims.is_empty() {
+            // It is the decision after votes.
+            self.last = Some((piece.span.clone(), Writes::default(), Vec::new()));
+        } else {
+            self.todo.push(Portion::new(Writes::clone(&piece.writes), piece.claims.clone()));
+        }
         let gives_up = self.has_asked && cx.is_mutant(Mutant::UnknownAsAborted);
         gives_up.then(|| (Err(Refusal::Aborted("The leader has changed.".into())), Timestamp(0)))
     }
 }
 
 impl Gateway {
-    /// Ends the commits that this node's own replica of their coordinator has applied.
+    /// Takes the decisions and votes that this node's own replicas have applied as answers.
     pub fn find_commits(&mut self, cx: &mut Context<'_, impl Parent>) {
-        let committed = |flight: &Flight| {
+        let applied = |flight: &Flight| {
             let RangeRequest::Piece(piece) = &flight.request else { return None };
-            let outcomes = &cx.groups.get(flight.range)?.machine().head.outcomes;
-            Some((flight.id, outcomes.recorded(piece.commit)??))
+            let range = cx.groups.get(flight.range)?.machine();
+            if let Step::Vote(_, vote) = &piece.step
+                && let Some(at) = range.voted_at(piece.commit, &vote.key)
+            {
+                return Some((flight.id, Answer::Prepared(at)));
+            }
+            let at = range.head.outcomes.recorded(piece.commit)??;
+            Some((flight.id, Answer::Outcome(Some(at))))
         };
         let flights = self.tasks.values().flat_map(|task| &task.requests.flights);
-        for (id, at) in Vec::from_iter(flights.filter_map(committed)) {
-            self.answer(id, Answer::Outcome(Some(at)), cx);
+        for (id, answer) in Vec::from_iter(flights.filter_map(applied)) {
+            self.answer(id, answer, cx);
         }
     }
 
@@ -214,6 +236,7 @@ impl Gateway {
             _ => claims.last().map(|claim| claim.span.start.clone()),
         };
         let has_writes = !operation.writes.is_empty();
+        let rounds = Rounds::of(&operation.writes, is_partial, cx.local);
         let portion = Portion::new(core::mem::take(&mut operation.writes), claims);
         self.last_sequence += 1;
         self.commits.insert(self.last_sequence, cx.local.now);
@@ -235,6 +258,7 @@ impl Gateway {
             named_pieces: cx.local.settings.batches.named_pieces,
             // §4.1.2, Start.
             least: now,
+            rounds,
             has_asked: false,
             failure: None,
         })
@@ -259,6 +283,9 @@ impl Gateway {
                 cx,
             );
             return None;
+        }
+        if commit.rounds == Rounds::Undecided {
+            self.send_votes(commit, requests, cx);
         }
         while has_room(requests, &local.settings)
             && let Some(portion) = commit.todo.last_mut()
@@ -287,6 +314,9 @@ impl Gateway {
         if !requests.flights.is_empty() {
             return None;
         }
+        if commit.rounds == Rounds::One {
+            return Some(commit.announce(cx));
+        }
         if commit.is_partial {
             return Some((Ok(Response::Done), Timestamp(0)));
         }
@@ -307,7 +337,7 @@ impl Gateway {
         None
     }
 
-    fn send_piece(
+    pub(super) fn send_piece(
         &mut self,
         commit: &Commit,
         (route, step): (&Route, Step),

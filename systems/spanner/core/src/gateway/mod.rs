@@ -8,6 +8,7 @@ mod read_set;
 mod reads;
 mod transactions;
 mod unlocks;
+mod votes;
 mod waits;
 
 use alloc::boxed::Box;
@@ -280,6 +281,13 @@ impl Gateway {
                 cx.out.indicate(Output::Reply { id, reply: Reply::Later(number) });
             }
             let is_abandoned = task.call.is_none() && now - task.polled > settings.patience;
+            if now - task.requests.heard > settings.patience
+                && let Job::Commit(commit) = &mut task.job
+                && commit.retract(Refusal::Unavailable(NO_LEADER.into()), &mut task.requests)
+            {
+                // Only a participant may be silent. The coordinator can then still abort.
+                task.requests.heard = now.min(task.requests.heard + settings.retry);
+            }
             let is_silent = now - task.requests.heard > settings.patience;
             let ending = (is_abandoned || is_silent).then(|| give_up(&task.job, cx)).flatten();
             if !(is_abandoned && matches!(task.job, Job::Finished(_))) {

@@ -140,7 +140,11 @@ impl Audit {
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
                 self.commits.insert(piece.owner.id, piece.commit);
-                let Step::Commit(_, participants) = &piece.step else { return Ok(()) };
+                let participants = match &piece.step {
+                    Step::Commit(_, participants) => participants,
+                    Step::Vote(anchor, vote) if vote.key == anchor => &vote.spans,
+                    _ => return Ok(()),
+                };
                 self.undecided.insert(piece.owner.id, id.1);
                 let session = sessions.get(&id_of(piece.owner.id.number));
                 let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
@@ -170,6 +174,14 @@ impl Audit {
                 };
                 require(node.replicas().any(|(_, _, it)| has_applied(it)), "a piece may be left")
             }
+            Message::Request(_, _, RangeRequest::Polled(commit, key, at)) => {
+                let mut ranges = node.replicas().filter(|(_, _, it)| it.span().contains(key));
+                let has_logged = |range: &Range| match range.votes.contains_key(commit) {
+                    true => range.voted_at(*commit, key) == *at,
+                    false => range.head.outcomes.get(*commit) == Some(*at),
+                };
+                require(ranges.any(|(_, _, it)| has_logged(it)), "its log allows another vote")
+            }
             _ => Ok(()),
         }
     }
@@ -192,6 +204,10 @@ impl Audit {
                 self.note_read(range, reign, *at)
             }
             (RangeRequest::Piece(piece), Answer::Prepared(at)) => {
+                if let Step::Vote(_, vote) = &piece.step {
+                    let voted_at = range.voted_at(piece.commit, &vote.key);
+                    require(voted_at == Some(*at), "a poll would find another vote")?;
+                }
                 let is_logged = *at <= range.head.closed && *at >= piece.now;
                 require(is_logged, "its log has no such piece")
             }

@@ -105,6 +105,12 @@ impl Protocol for Server {
             },
         },
         Mark {
+            name: "a participant is polled for its vote",
+            seen: |event, it| {
+                gets(event, it, |request, _| matches!(request, RangeRequest::Poll(..)))
+            },
+        },
+        Mark {
             name: "a leader with inherited locks gets a request",
             seen: |event, it| gets(event, it, |_, range| !range.head.inherited.is_empty()),
         },

@@ -84,7 +84,10 @@ impl Traffic {
         let Message::Node(from, to, message) = message else { return false };
         match message {
             Request(.., Piece(_)) => matches!(self, Traffic::Pieces | Traffic::Writes),
-            Request(.., Resolve(..) | Resolved(..) | Inquire(..)) => self == Traffic::Decisions,
+            Request(.., Resolve(..) | Resolved(..) | Inquire(..))
+            | Request(.., RangeRequest::Poll(..) | RangeRequest::Polled(..)) => {
+                self == Traffic::Decisions
+            }
             Request(.., Read(_) | Try(..)) => self == Traffic::Reads,
             Answer(..) => self == Traffic::Answers,
             Request(.., Release(_) | Ended(_)) | Wounded(_) => self == Traffic::Releases,

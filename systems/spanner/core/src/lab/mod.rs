@@ -249,6 +249,8 @@ impl Exhibit for Server {
             ("drops-removals", 400),
             ("removes-files-early", 5),
             ("removes-sent-files", 150),
+            ("presumes-abort", 150),
+            ("allows-late-vote", 150),
         ],
         sizes: &[3, 5],
         sound: 7,

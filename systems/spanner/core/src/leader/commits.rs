@@ -23,12 +23,8 @@ impl Leader {
         parked: &mut Parked,
         cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
-        let outcome = cx.range.outcome(piece.commit, cx.local.mutant);
-        match (outcome, parked.memo.take()) {
-            (Some(Some(at)), _) => return Progress::Answer(Answer::Outcome(Some(at))),
-            (_, Some(answer)) => return Progress::Answer(answer),
-            (Some(None), None) => return Progress::Answer(Answer::Outcome(None)),
-            (None, None) => {}
+        if let Some(progress) = self.recall_piece(piece, parked, cx) {
+            return progress;
         }
         if self.phase != Phase::Serving || self.released.contains_key(&piece.commit) {
             return Progress::Wait;
@@ -75,6 +71,37 @@ impl Leader {
         }
     }
 
+    /// Returns what becomes of a piece that must not be executed, because the log knows it or its
+    /// commit.
+    fn recall_piece(
+        &self,
+        piece: &Piece,
+        parked: &mut Parked,
+        cx: &Context<'_, impl Parent>,
+    ) -> Option<Progress> {
+        let commit = piece.commit;
+        if matches!(piece.step, Step::Commit(..)) && cx.range.is_contested(commit) {
+            return Some(Progress::Wait);
+        }
+        match (cx.range.outcome(commit, cx.local.mutant), parked.memo.take()) {
+            (Some(Some(at)), _) => return Some(Progress::Answer(Answer::Outcome(Some(at)))),
+            (_, Some(answer)) => return Some(Progress::Answer(answer)),
+            (Some(None), None) => return Some(Progress::Answer(Answer::Outcome(None))),
+            (None, None) => {}
+        }
+        let Step::Vote(_, vote) = &piece.step else { return None };
+        // Every copy of the request must get the timestamp that a poll would find.
+        if let Some(at) = cx.range.voted_at(commit, &vote.key) {
+            return Some(Progress::Answer(Answer::Prepared(at)));
+        }
+        if cx.range.prepared.contains_key(&commit) {
+            // A route has changed, so the gateway goes on in two phases.
+            return Some(Progress::Drop);
+        }
+        let owner = self.locks.owners.get(&piece.owner.id)?;
+        (self.applied < owner.last_command).then_some(Progress::Wait)
+    }
+
     /// Releases the locks of a transaction whose command is applied, unless the log keeps them.
     pub(super) fn end_unless_prepared(
         &mut self,
@@ -102,6 +129,7 @@ impl Leader {
             let is_outdated = match command {
                 RangeCommand::Prepare(Preparation { writes, .. })
                 | RangeCommand::Stage(Preparation { writes, .. })
+                | RangeCommand::Vote(Preparation { writes, .. }, _)
                 | RangeCommand::Commit { writes, .. } => writes.changes.iter().any(is_checked),
                 RangeCommand::Absorb(_) => true,
                 _ => false,
@@ -201,16 +229,19 @@ impl Leader {
         let (owner, writes) = (self.locks.enter(piece.owner, probe_at), piece.writes.clone());
         let promise = owner.promise.get_or_insert(Promise { commit, at, anchor: None });
         let command = match &piece.step {
-            Step::Prepare(anchor) | Step::Stage(anchor) => {
+            Step::Prepare(anchor) | Step::Stage(anchor) | Step::Vote(anchor, _) => {
                 promise.anchor = Some(anchor.clone());
-                // If the command finds an outcome instead, the coordinator has the same one.
-                parked.memo = Some(Answer::Prepared(at));
+                if !matches!(piece.step, Step::Vote(..)) {
+                    // If the command finds an outcome instead, the coordinator has the same one.
+                    parked.memo = Some(Answer::Prepared(at));
+                }
                 let anchor = anchor.clone();
                 let owner = piece.owner;
                 let locks = self.locks.of(owner.id);
                 let preparation = Preparation { commit, settled, owner, anchor, at, locks, writes };
-                match piece.step {
+                match &piece.step {
                     Step::Stage(_) => RangeCommand::Stage(preparation),
+                    Step::Vote(_, vote) => RangeCommand::Vote(preparation, vote.clone()),
                     _ => RangeCommand::Prepare(preparation),
                 }
             }

@@ -1,8 +1,9 @@
 //! A participant ends the locks of a small commit as soon as it learns that it has committed.
 //!
-//! That outcome is in the coordinator's log, and stays there until the participant has applied it.
-//! So the participant's own entry is in no hurry. It travels with the range's next command, or
-//! leaves at the next tick, and a busy range spends no round of its log on it.
+//! That outcome is in the coordinator's log, or follows from the votes, and stays known until the
+//! participant has applied it. So the participant's own entry is in no hurry. It travels with the
+//! range's next command, or leaves at the next tick, and a busy range spends no round of its log on
+//! it. After a commit in one round, the coordinator does the same with its own piece.
 //!
 //! Until the entry is applied, a request for the written keys runs on a copy of the state that has
 //! applied it. Every later command follows it in the log. If the leader is lost before that, the
@@ -10,7 +11,6 @@
 
 use alloc::borrow::Cow;
 
-use groups::Machine;
 use spanner_keys::Timestamp;
 
 use super::{Context, Leader};
@@ -50,7 +50,7 @@ impl Leader {
         self.defer(RangeCommand::Resolve { commit, at: Some(at), weight });
     }
 
-    /// Returns the state after those released commits whose writes a request uses.
+    /// Returns the versions after those released commits whose writes a request uses.
     pub(crate) fn with_released<'a>(
         &self,
         range: &'a Range,
@@ -58,10 +58,12 @@ impl Leader {
     ) -> Cow<'a, Range> {
         let mut state = Cow::Borrowed(range);
         for (&commit, &at) in &self.released {
-            let prepared = range.prepared.get(&commit);
-            if prepared.is_some_and(|it| it.pieces.iter().any(|piece| is_used(piece))) {
-                let resolution = RangeCommand::Resolve { commit, at: Some(at), weight: 0 };
-                state.to_mut().apply(&resolution, &None);
+            let pieces = range.prepared.get(&commit).into_iter().flat_map(|it| &it.pieces);
+            for piece in pieces.filter(|piece| is_used(piece)) {
+                if let Cow::Borrowed(_) = state {
+                    state = Cow::Owned(range.copy_for_reads());
+                }
+                state.to_mut().write(piece, at);
             }
         }
         state

@@ -9,6 +9,7 @@ mod early_release;
 mod fetches;
 mod hashed_keys;
 mod locks;
+mod polls;
 mod reads;
 mod report;
 mod resolution;
@@ -37,6 +38,7 @@ use demand::Demand;
 use fetches::Needs;
 use hashed_keys::HashedKeys;
 use locks::{Locks, NO_CALL, Promise};
+use polls::Poll;
 use unstaging::Unstaging;
 use upkeep::Load;
 use waits::Blockage;
@@ -93,6 +95,8 @@ pub struct Leader {
     unresolved: BTreeMap<CommitId, (Vec<Span>, Ticks)>,
     /// The decisions that all participants have applied.
     forgotten: Vec<CommitId>,
+    /// The contested commits that it coordinates.
+    polls: BTreeMap<CommitId, Poll>,
     load: Load,
     pub demand: Demand,
     /// The tick before which it does not look for a split key or offer its state again.
@@ -201,6 +205,7 @@ impl Leader {
                 .map(|(commit, (_, spans))| (*commit, (spans.clone(), now)))
                 .collect(),
             forgotten: Vec::new(),
+            polls: BTreeMap::new(),
             load: Load::new(now),
             demand: Demand::new(now),
             pause_until: now,
@@ -263,9 +268,10 @@ impl Leader {
         match command {
             RangeCommand::Lease { .. } => self.is_renewing = false,
             RangeCommand::Collect(..) => self.is_collecting = false,
-            RangeCommand::Prepare(it) | RangeCommand::Stage(it) => {
+            RangeCommand::Prepare(it) | RangeCommand::Stage(it) | RangeCommand::Vote(it, _) => {
                 self.end_unless_prepared(it.commit, it.owner.id, cx)
             }
+            RangeCommand::Contest(_) => self.review_polls(cx),
             RangeCommand::Unstage { commit, at, .. } => self.note_unstaged(*commit, *at, cx),
             RangeCommand::Commit { commit, owner, .. } => {
                 self.end_unless_prepared(*commit, *owner, cx);
@@ -276,6 +282,7 @@ impl Leader {
                 let was_released = self.released.remove(commit).is_some();
                 assert!(!was_released || ended.is_some(), "No write is left without its lock.");
                 ended.inspect(|owner| self.locks.release(*owner));
+                self.await_resolution(*commit, cx);
                 if cx.range.prepared.contains_key(commit) {
                     self.propose_resolution(*commit, *at, cx);
                 }
@@ -372,6 +379,10 @@ impl Leader {
             RangeRequest::Resolve(commit, at, asker) => {
                 self.resolve(commit, at, asker, &mut parked, cx)
             }
+            RangeRequest::Poll(commit, key, asker) => {
+                self.answer_poll(commit, key, asker, &mut parked, cx)
+            }
+            RangeRequest::Polled(commit, key, at) => self.note_polled(commit, &key, at, cx),
             RangeRequest::Release(owner) => self.release(owner, cx),
             // Without an entry of this leader, the next one would inherit the locks again.
             RangeRequest::Unlock(..) | RangeRequest::Downgrade(..)
@@ -397,14 +408,7 @@ impl Leader {
                 self.advice = Some(advice);
                 Progress::Drop
             }
-            RangeRequest::Absorb(range, parts) => {
-                // A late offer names a range that is no longer the next one.
-                if cx.range.head.next == Some(range) {
-                    self.phase = Phase::Resizing;
-                    self.propose(RangeCommand::Absorb(parts));
-                }
-                Progress::Drop
-            }
+            RangeRequest::Absorb(range, parts) => self.take_offer(range, parts, cx),
         };
         match (progress, parked.id) {
             // Harmless to forget: it states what the log has committed, or locks that a commit

@@ -2,6 +2,9 @@
 //!
 //! Participants and coordinators are named by keys and not by ranges, so either may split, merge or
 //! move in the middle of a commit.
+//!
+//! A range keeps a decision until the ranges in its spans have applied it. Any of their replicas
+//! can show that, so a leader first looks at those of its own node, and asks only for the rest.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -24,19 +27,22 @@ impl Leader {
     pub(super) fn begin_resolution(&mut self, commit: CommitId, cx: &mut Context<'_, impl Parent>) {
         let Some((at, spans)) = cx.range.head.outcomes.decisions.get(&commit) else { return };
         announce(self.id, commit, *at, spans, cx);
-        match cx.is_mutant(Mutant::ForgetsDecision) {
-            true => self.forgotten.push(commit),
-            false => {
-                _ = self
-                    .unresolved
-                    .insert(commit, (spans.clone(), cx.local.now + cx.local.settings.retry))
-            }
+        self.await_resolution(commit, cx);
+    }
+
+    /// Keeps the decision of a commit, if there is one, until the other ranges have applied it.
+    pub(super) fn await_resolution(&mut self, commit: CommitId, cx: &Context<'_, impl Parent>) {
+        let Some((_, spans)) = cx.range.head.outcomes.decisions.get(&commit) else { return };
+        if cx.is_mutant(Mutant::ForgetsDecision) {
+            return self.forgotten.push(commit);
         }
+        let due = cx.local.now + cx.local.settings.retry;
+        self.unresolved.entry(commit).or_insert_with(|| (spans.clone(), due));
     }
 
     pub(super) fn note_resolved(&mut self, commit: CommitId, done: &Span) -> Progress {
         if let Some((spans, _)) = self.unresolved.get_mut(&commit) {
-            *spans = spans.iter().flat_map(|span| span.without(done)).flatten().collect();
+            *spans = without(spans, done);
             if spans.is_empty() {
                 self.unresolved.remove(&commit);
                 self.forgotten.push(commit);
@@ -45,7 +51,8 @@ impl Leader {
         Progress::Drop
     }
 
-    /// As the coordinator, returns the outcome of a commit, and aborts it if there is none.
+    /// As the coordinator, returns the outcome of a commit, and brings one about if there is none.
+    /// A gateway that asks has stopped counting votes, so only a participant causes a poll.
     pub(super) fn inquire(
         &mut self,
         commit: CommitId,
@@ -57,9 +64,15 @@ impl Leader {
         if !cx.range.head.span.contains(anchor) {
             return Progress::Drop;
         }
-        let Some(outcome) = cx.range.head.outcomes.get(commit) else {
-            if self.phase == Phase::Serving {
-                parked.after = self.propose(RangeCommand::Abort(commit));
+        let has_voted = cx.range.coordinator_vote(commit).is_some();
+        let outcome = if has_voted { None } else { cx.range.head.outcomes.get(commit) };
+        let Some(outcome) = outcome else {
+            let is_pending = cx.range.is_contested(commit)
+                || (asker.is_some() && self.has_piece_in_flight(commit));
+            if self.phase == Phase::Serving && !is_pending {
+                let polls = has_voted && asker.is_some() && !cx.is_mutant(Mutant::PresumesAbort);
+                let command = if polls { RangeCommand::Contest } else { RangeCommand::Abort };
+                parked.after = self.propose(command(commit));
             }
             return Progress::Wait;
         };
@@ -76,10 +89,7 @@ impl Leader {
         parked: &mut Parked,
         cx: &mut Context<'_, impl Parent>,
     ) -> Progress {
-        // A deposed leader may never have seen the prepare, but then its safe time is before it.
-        if !cx.range.prepared.contains_key(&commit)
-            && at.is_none_or(|at| at <= cx.range.head.closed)
-        {
+        if cx.range.has_applied(commit, at.unwrap_or_default()) {
             let resolved = || RangeRequest::Resolved(commit, cx.range.head.span.clone());
             if let Some((asker, resolved)) = asker.map(|asker| (asker, resolved())) {
                 cx.tell(parked.from, asker, resolved);
@@ -169,16 +179,44 @@ impl Leader {
     /// Repeats decisions that are not acknowledged, and forgets those that are.
     pub(super) fn review_decisions(&mut self, cx: &mut Context<'_, impl Parent>) {
         let (now, decisions) = (cx.local.now, &cx.range.head.outcomes.decisions);
-        for (commit, (spans, due)) in self.unresolved.iter_mut().filter(|(_, (_, due))| *due <= now)
-        {
-            *due = now + cx.local.settings.retry;
-            decisions.get(commit).inspect(|(at, _)| announce(self.id, *commit, *at, spans, cx));
-        }
+        self.unresolved.retain(|&commit, (spans, due)| {
+            let Some(&(at, _)) = decisions.get(&commit) else { return false };
+            *spans = spans.iter().flat_map(|span| unapplied(commit, at, span, cx)).collect();
+            if spans.is_empty() {
+                self.forgotten.push(commit);
+            } else if *due <= now {
+                *due = now + cx.local.settings.retry;
+                announce(self.id, commit, at, spans, cx);
+            }
+            !spans.is_empty()
+        });
         if !self.forgotten.is_empty() {
             let commits = mem::take(&mut self.forgotten);
             self.propose(RangeCommand::Forget(commits));
         }
     }
+}
+
+/// Returns the parts of a span for which no replica of this node shows that a commit is applied.
+fn unapplied(
+    commit: CommitId,
+    at: Timestamp,
+    span: &Span,
+    cx: &Context<'_, impl Parent>,
+) -> Vec<Span> {
+    let mut rest = Vec::from([span.clone()]);
+    for route in cx.local.routes.overlapping(span) {
+        if let Some(group) = cx.groups.get(route.range)
+            && group.machine().has_applied(commit, at)
+        {
+            rest = without(&rest, group.machine().span());
+        }
+    }
+    rest
+}
+
+fn without(spans: &[Span], done: &Span) -> Vec<Span> {
+    spans.iter().flat_map(|span| span.without(done)).flatten().collect()
 }
 
 fn announce(

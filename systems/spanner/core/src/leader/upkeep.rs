@@ -4,7 +4,7 @@
 //! A range splits above 16 MiB, at the middle of its bytes, or at a hot spot of 10,000 requests a
 //! second for 5 s, at the middle of sampled keys. A split is a log entry, and both halves share the
 //! files. A small database may keep its one range for longer, because its commits then have one
-//! phase. A larger one gains little from large ranges, which are slow to move and to scan.
+//! entry. A larger one gains little from large ranges, which are slow to move and to scan.
 //!
 //! A range merges if it is below 512 KiB, has been quiet for a minute, and was not split by a
 //! client. It freezes, and its state becomes one entry of the range before it, so the two need not
@@ -29,7 +29,7 @@ use crate::interface::Parent;
 use crate::message::{Advice, Answer, RangeRequest};
 use crate::mutant::Mutant;
 use crate::names::RangeId;
-use crate::range::{Holding, RangeCommand};
+use crate::range::{Holding, RangeCommand, RangePart};
 use crate::settings::{Settings, Ticks};
 use crate::spans::Keys;
 use crate::work::{FileRead, Offer};
@@ -115,6 +115,7 @@ impl Leader {
         }
         self.renew_lease(cx);
         self.probe_owners(cx);
+        self.review_polls(cx);
         self.review_decisions(cx);
         self.collect(horizon, limit, cx);
         if self.postponed_at.is_some() && self.can_hand_over(cx.range.span(), &cx.local.settings) {
@@ -184,6 +185,20 @@ impl Leader {
             parked.after = self.propose(RangeCommand::Pin);
         }
         Progress::Wait
+    }
+
+    /// Absorbs a frozen range. A late offer names a range that is no longer the next one.
+    pub(super) fn take_offer(
+        &mut self,
+        range: RangeId,
+        parts: Arc<Vec<RangePart>>,
+        cx: &Context<'_, impl Parent>,
+    ) -> Progress {
+        if cx.range.head.next == Some(range) {
+            self.phase = Phase::Resizing;
+            self.propose(RangeCommand::Absorb(parts));
+        }
+        Progress::Drop
     }
 
     /// Serves again after a split. The prepared transactions that went to the new range are gone.

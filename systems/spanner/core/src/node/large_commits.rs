@@ -27,8 +27,8 @@ pub(super) struct LargeCommits {
 }
 
 impl Node {
-    /// Decides whether the gateway may stage writes. A member that has been silent since this
-    /// node's start counts only if the upgrade had ended before.
+    /// Decides which formats the gateway may use. A member that has been silent since this node's
+    /// start counts only for staging, and only if that upgrade had ended before.
     pub(super) fn review_upgrade(&mut self, out: &mut Out<Node>) {
         let was_upgraded = self.large_commits.was_upgraded;
         let knows = |node: NodeId| match self.statuses.get(&node) {
@@ -38,6 +38,11 @@ impl Node {
         let directory = self.member.directory();
         self.local.may_stage =
             directory.is_some_and(|it| it.members().all(|(node, _)| knows(node)));
+        let is_current = |node: NodeId| {
+            self.statuses.get(&node).is_some_and(|it| it.knows(Status::KNOWS_RELEASE_5))
+        };
+        self.local.may_use_format_6 =
+            directory.is_some_and(|it| it.members().all(|(node, _)| is_current(node)));
         if self.local.may_stage && !was_upgraded {
             self.large_commits.was_upgraded = true;
             out.save(Record::Upgraded);

@@ -139,6 +139,7 @@ impl Node {
                 routes,
                 localities,
                 may_stage: false,
+                may_use_format_6: false,
                 hashed_locks: 0,
             },
             stage: Stage::Starting,

@@ -12,7 +12,7 @@ use super::{Node, Stage};
 use crate::leader::{Context, Leader};
 use crate::message::{Message, Status};
 use crate::names::RangeId;
-use crate::range::RangeCommand;
+use crate::range::{Preparation, RangeCommand};
 use crate::routes::Route;
 
 /// The ticks between two requests for all routes.
@@ -45,7 +45,9 @@ impl Node {
         while leader.is_backlog_due
             && let Some(command) = leader.backlog.pop_front()
         {
-            if let RangeCommand::Commit { commit, .. } = &command {
+            if let RangeCommand::Commit { commit, .. }
+            | RangeCommand::Vote(Preparation { commit, .. }, _) = &command
+            {
                 self.groups.commit_early_at(id, commit.gateway);
             }
             if let Err(command) = self.groups.propose(id, command) {

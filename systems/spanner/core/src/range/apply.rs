@@ -45,17 +45,24 @@ impl Machine for Range {
                     self.stage(piece.commit, changes);
                 }
             }
+            RangeCommand::Vote(piece, vote) => self.vote(piece, vote, *mutant),
+            RangeCommand::Contest(commit) => self.contest(*commit),
             RangeCommand::Unstage { commit, at, writes, rest } => {
                 self.unstage((*commit, *at), writes, rest.as_ref());
             }
             RangeCommand::Commit { commit, settled, at, participants, writes, .. } => {
                 self.head.outcomes.settle(commit.gateway, settled);
                 self.close(*at);
-                if self.outcome(*commit, *mutant).is_none() {
+                if self.outcome(*commit, *mutant).is_none() && !self.is_contested(*commit) {
+                    self.votes.remove(commit);
                     self.commit(*commit, *at, participants, writes);
                 }
             }
-            RangeCommand::Abort(commit) => self.head.outcomes.record(*commit, None),
+            RangeCommand::Abort(commit) if self.is_contested(*commit) => {}
+            RangeCommand::Abort(commit) => {
+                self.votes.remove(commit);
+                self.head.outcomes.record(*commit, None);
+            }
             RangeCommand::Resolve { commit, at, .. } => return (self.resolve(*commit, *at), None),
             RangeCommand::Forget(commits) => {
                 commits.iter().for_each(|commit| _ = self.head.outcomes.decisions.remove(commit));
@@ -105,6 +112,7 @@ impl Machine for Range {
         let [own, others] =
             [self, other].map(|it| it.staged.iter().map(|(id, it)| (id, &it.start)));
         self.prepared == other.prepared
+            && self.votes == other.votes
             && own.eq(others)
             && self.common_head() == other.common_head()
     }
@@ -121,6 +129,12 @@ impl Range {
             Some(Mutant::LateCommit) => self.head.outcomes.recorded(commit),
             _ => self.head.outcomes.get(commit),
         }
+    }
+
+    /// Returns whether no piece of a commit at this time is left, and none can follow. A replica
+    /// that has not seen the pieces yet has a safe time before them.
+    pub(crate) fn has_applied(&self, commit: CommitId, at: Timestamp) -> bool {
+        !self.prepared.contains_key(&commit) && at <= self.head.closed
     }
 
     /// Adds a prepared transaction, or further pieces of one. A piece may arrive twice.
@@ -144,7 +158,7 @@ impl Range {
     }
 
     /// Adds a piece with the writes that stay in memory. Returns false if its commit has ended.
-    fn prepare(
+    pub(super) fn prepare(
         &mut self,
         piece: &Preparation,
         writes: Arc<Writes>,
@@ -176,6 +190,7 @@ impl Range {
         self.close(at.unwrap_or_default());
         let mut prepared = self.prepared.remove(&commit)?;
         self.head.outcomes.record(commit, at);
+        self.end_vote(commit, at);
         let count = if at.is_some() { prepared.pieces.len().min(1) } else { prepared.pieces.len() };
         for piece in prepared.pieces.drain(..count) {
             self.prepared_bytes -= piece.weight() as u64;
@@ -191,7 +206,7 @@ impl Range {
         None
     }
 
-    pub(super) fn write(&mut self, writes: &Writes, at: Timestamp) {
+    pub(crate) fn write(&mut self, writes: &Writes, at: Timestamp) {
         let mut ends = writes.changes.first().into_iter().chain(writes.changes.last());
         assert!(ends.all(|it| self.head.span.contains(&it.key)), "A range writes only its keys.");
         assert!(!self.head.is_frozen, "A write after the freeze would miss the merge.");

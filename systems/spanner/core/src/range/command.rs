@@ -8,7 +8,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
-use super::{Holding, RangePart, Settled, Target, weight_of_locks};
+use super::{Holding, RangePart, Settled, Target, Vote, weight_of_locks};
 use crate::names::{CommitId, Contender, RangeId, TransactionId};
 use crate::spans::{ITEM_BYTES, Key, Keys, between, widen};
 
@@ -39,7 +39,8 @@ pub enum RangeCommand {
     Abdicate(Timestamp, Vec<Holding>),
     /// Adds a piece to a prepared transaction.
     Prepare(Preparation),
-    /// Decides to commit, unless there is an outcome, and applies the coordinator's own writes.
+    /// Decides to commit, and applies the coordinator's own writes. It has no effect after an
+    /// outcome or a `Contest`.
     Commit {
         commit: CommitId,
         settled: Settled,
@@ -48,7 +49,7 @@ pub enum RangeCommand {
         participants: Vec<Span>,
         writes: Arc<Writes>,
     },
-    /// Decides to abort, unless there is an outcome.
+    /// Decides to abort. It has no effect after an outcome or a `Contest`.
     Abort(CommitId),
     /// Applies one piece of a prepared transaction, which has this weight, or drops all.
     Resolve { commit: CommitId, at: Option<Timestamp>, weight: usize },
@@ -68,6 +69,10 @@ pub enum RangeCommand {
     Stage(Preparation),
     /// Applies the staged writes of a commit that are before the key `rest`, or all that are left.
     Unstage { commit: CommitId, at: Timestamp, writes: Arc<Writes>, rest: Option<Bytes> },
+    /// Prepares the only piece of a commit in one round, unless the range knows that commit.
+    Vote(Preparation, Vote),
+    /// Leaves the outcome of a commit to its votes, if the coordinator's own vote is still open.
+    Contest(CommitId),
 }
 
 /// A piece of a commit that a participant logs.
@@ -127,6 +132,9 @@ impl RangeCommand {
             RangeCommand::Prepare(it) | RangeCommand::Stage(it) => {
                 weight_of_locks(&it.locks) + it.writes.weight()
             }
+            RangeCommand::Vote(it, vote) => {
+                weight_of_locks(&it.locks) + it.writes.weight() + vote.weight()
+            }
             RangeCommand::Unstage { writes, .. } => writes.weight(),
             RangeCommand::Commit { participants, writes, .. } => {
                 participants.iter().map(Keys::weight).sum::<usize>() + writes.weight()
@@ -149,6 +157,8 @@ impl Display for RangeCommand {
             RangeCommand::Abdicate(at, _) => write!(f, "abdicate at {}", at.0),
             RangeCommand::Prepare(it) => write!(f, "prepare {} at {}", it.commit, it.at.0),
             RangeCommand::Stage(it) => write!(f, "stage {} at {}", it.commit, it.at.0),
+            RangeCommand::Vote(it, _) => write!(f, "vote {} at {}", it.commit, it.at.0),
+            RangeCommand::Contest(commit) => write!(f, "contest {commit}"),
             RangeCommand::Unstage { commit, at, .. } => write!(f, "unstage {commit} at {}", at.0),
             RangeCommand::Commit { commit, at, .. } => write!(f, "commit {commit} at {}", at.0),
             RangeCommand::Abort(commit) => write!(f, "abort {commit}"),

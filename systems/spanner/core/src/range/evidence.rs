@@ -4,9 +4,9 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Lock, Span, Timestamp};
+use spanner_keys::{Span, Timestamp};
 
-use super::{RangeCommand, Target, Writes};
+use super::{Preparation, RangeCommand};
 use crate::names::{CommitId, RangeId};
 use crate::spans::{Keys, widen};
 
@@ -19,6 +19,8 @@ pub enum Trace {
     Decided(Decision),
     /// A participant has learned the outcome.
     Resolved(CommitId, Option<Timestamp>),
+    /// A range has the vote with these keys. The coordinator adds the spans of all votes.
+    Voted(CommitId, Span, Vec<Span>),
 }
 
 /// The last piece of a commit.
@@ -37,6 +39,12 @@ pub struct Decision {
 pub struct Evidence {
     decisions: BTreeMap<Timestamp, Vec<Decision>>,
     pieces: BTreeMap<CommitId, Vec<Span>>,
+    /// The spans of the commits in one round.
+    voters: BTreeMap<CommitId, Vec<Span>>,
+    /// The commits with a piece that is no vote. Only an entry decides them.
+    two_phase: BTreeSet<CommitId>,
+    /// The timestamps of the commits that some range has applied after their pieces.
+    applied: BTreeMap<CommitId, Timestamp>,
     /// The commits whose decisions a later leader may have replaced.
     pub tentative: BTreeSet<CommitId>,
     /// The commits of which a participant has dropped its pieces.
@@ -98,7 +106,11 @@ impl Trace {
     fn of(command: &RangeCommand, since: Timestamp) -> Option<Trace> {
         match command {
             RangeCommand::Prepare(it) | RangeCommand::Stage(it) if it.at > since => {
-                Trace::of_piece(it.commit, &it.writes, &it.locks)
+                Some(Trace::Prepared(it.commit, keys_of(it)?))
+            }
+            RangeCommand::Vote(it, vote) if it.at > since => {
+                let spans = if vote.key == it.anchor { vote.spans.clone() } else { Vec::new() };
+                Some(Trace::Voted(it.commit, keys_of(it)?, spans))
             }
             RangeCommand::Unstage { commit, at, .. } if *at > since => {
                 Some(Trace::Resolved(*commit, Some(*at)))
@@ -122,7 +134,7 @@ impl Trace {
     /// Returns the commit of a prepared piece.
     fn prepared(&self) -> Option<CommitId> {
         match self {
-            Trace::Prepared(commit, _) => Some(*commit),
+            Trace::Prepared(commit, _) | Trace::Voted(commit, ..) => Some(*commit),
             Trace::Decided(_) | Trace::Resolved(..) => None,
         }
     }
@@ -134,14 +146,15 @@ impl Trace {
         }
         heirs.iter().map(|heir| (*heir, self.clone())).collect()
     }
+}
 
-    fn of_piece(commit: CommitId, writes: &Writes, locks: &[(Target, Lock)]) -> Option<Trace> {
-        let mut keys = writes.hull();
-        if keys.is_none() {
-            locks.iter().for_each(|(target, _)| widen(&mut keys, &target.to_span()));
-        }
-        Some(Trace::Prepared(commit, keys?))
+/// Returns a span of the keys that a piece writes, or else of those that it locks.
+fn keys_of(piece: &Preparation) -> Option<Span> {
+    let mut keys = piece.writes.hull();
+    if keys.is_none() {
+        piece.locks.iter().for_each(|(target, _)| widen(&mut keys, &target.to_span()));
     }
+    keys
 }
 
 impl Evidence {
@@ -151,6 +164,13 @@ impl Evidence {
             Trace::Prepared(commit, keys) => {
                 // A leader keeps the locks of keys that a split has taken away.
                 self.pieces.entry(commit).or_default().extend(keys.intersect(span));
+                self.two_phase.insert(commit);
+            }
+            Trace::Voted(commit, keys, spans) => {
+                self.pieces.entry(commit).or_default().extend(keys.intersect(span));
+                if !spans.is_empty() {
+                    self.voters.insert(commit, spans);
+                }
             }
             Trace::Decided(decision) => {
                 if decision.at > proven {
@@ -159,7 +179,25 @@ impl Evidence {
                 self.decisions.entry(decision.at).or_default().push(decision);
             }
             Trace::Resolved(commit, None) => _ = self.dropped.insert(commit),
-            Trace::Resolved(_, Some(at)) => _ = self.resolved.insert(at),
+            Trace::Resolved(commit, Some(at)) => {
+                self.resolved.insert(at);
+                self.applied.insert(commit, at);
+            }
+        }
+    }
+
+    /// Adds the decisions of the commits in one round, which have no entry of their own. Those in
+    /// `counted` follow from open votes, which a later leader may have replaced.
+    pub fn add_voted_decisions(&mut self, counted: &BTreeMap<CommitId, Timestamp>) {
+        self.tentative.extend(counted.keys());
+        self.resolved.extend(counted.values());
+        for (commit, participants) in core::mem::take(&mut self.voters) {
+            if let Some(&at) = counted.get(&commit).or(self.applied.get(&commit))
+                && !self.two_phase.contains(&commit)
+            {
+                let decision = Decision { commit, at, own: None, participants };
+                self.decisions.entry(at).or_default().push(decision);
+            }
         }
     }
 

@@ -13,6 +13,7 @@ mod resizing;
 mod salvage;
 mod staging;
 mod versions;
+mod votes;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
@@ -35,6 +36,7 @@ pub use staging::{Slice, Staged};
 #[cfg(feature = "lab")]
 pub use versions::Version;
 pub use versions::{Portion, keep_all};
+pub use votes::Vote;
 
 use crate::names::{CommitId, Contender, RangeId, Token};
 use crate::spans::{ITEM_BYTES, Keys};
@@ -45,6 +47,8 @@ pub struct Range {
     pub(crate) head: Head,
     pub(crate) prepared: BTreeMap<CommitId, Prepared>,
     prepared_bytes: u64,
+    /// The open votes among the prepared transactions.
+    pub(crate) votes: BTreeMap<CommitId, Vote>,
     /// The further writes of some prepared transactions.
     pub(crate) staged: BTreeMap<CommitId, Staged>,
     /// The files that commands have dropped. Recovery needs them until the node's log says that
@@ -161,6 +165,20 @@ impl Range {
     /// Returns the keys of the range.
     pub fn span(&self) -> &Span {
         &self.head.span
+    }
+
+    /// Returns a copy for reads. It lacks the outcomes and votes, of which a busy range has many.
+    pub(crate) fn copy_for_reads(&self) -> Range {
+        let head = Head {
+            span: self.head.span.clone(),
+            sweep: self.head.sweep.clone(),
+            clears: self.head.clears.clone(),
+            fences: self.head.fences.clone(),
+            outcomes: Outcomes::default(),
+            inherited: Vec::new(),
+            ..self.head
+        };
+        Range { head, versions: self.versions.clone(), ..Range::default() }
     }
 
     /// Returns the approximate bytes of its versions and of its prepared writes.

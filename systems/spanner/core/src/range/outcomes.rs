@@ -6,6 +6,7 @@
 //!
 //! A coordinator also keeps its decision to commit until every participant has applied it. So a
 //! participant that asks about a settled commit without a decision may abort (presumed abort).
+//! That does not hold while the coordinator has an open vote; see `votes.rs`.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -32,7 +33,7 @@ pub struct Outcomes {
     settled: BTreeMap<NodeId, Settled>,
     /// The outcomes of commits that are not settled.
     pub recent: BTreeMap<CommitId, Option<Timestamp>>,
-    /// The decisions that participants in these spans may not have applied.
+    /// The decisions that the ranges of these spans may not have applied.
     pub decisions: BTreeMap<CommitId, (Timestamp, Vec<Span>)>,
 }
 

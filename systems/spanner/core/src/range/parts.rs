@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::Timestamp;
 
 use super::versions::{self, LATEST, Portion, Version, position};
-use super::{Head, Prepared, Range, TreeId, weight_of_locks};
+use super::{Head, Prepared, Range, TreeId, Vote, weight_of_locks};
 use crate::names::CommitId;
 use crate::spans::{ITEM_BYTES, Shown};
 
@@ -34,6 +34,8 @@ pub enum RangePart {
     Staged(CommitId, Bytes),
     /// A part of their tree.
     StagedLayer(CommitId, Layer),
+    /// The first part of a prepared transaction with an open vote.
+    Voted(CommitId, Prepared, Vote),
 }
 
 /// A part of a tree. The variants mean the same as those of [`RangePart`].
@@ -72,9 +74,8 @@ impl RangePart {
     pub fn weight(&self) -> usize {
         match self {
             RangePart::Head(head) => ITEM_BYTES * (1 + head.clears.len() + head.fences.len()),
-            RangePart::Prepared(_, it) => {
-                weight_of_locks(&it.locks) + it.pieces.iter().map(|it| it.weight()).sum::<usize>()
-            }
+            RangePart::Prepared(_, prepared) => prepared.weight(),
+            RangePart::Voted(_, prepared, vote) => prepared.weight() + vote.weight(),
             RangePart::Versions(all) | RangePart::StagedLayer(_, Layer::Versions(all)) => {
                 all.iter().map(Version::weight).sum()
             }
@@ -83,6 +84,12 @@ impl RangePart {
             }
             RangePart::Seal(..) | RangePart::Staged(..) | RangePart::StagedLayer(..) => ITEM_BYTES,
         }
+    }
+}
+
+impl Prepared {
+    fn weight(&self) -> usize {
+        weight_of_locks(&self.locks) + self.pieces.iter().map(|it| it.weight()).sum::<usize>()
     }
 }
 
@@ -149,6 +156,10 @@ impl Range {
         match part {
             RangePart::Head(head) => self.head = Head::clone(head),
             RangePart::Prepared(commit, prepared) => self.add_prepared(*commit, prepared.clone()),
+            RangePart::Voted(commit, prepared, vote) => {
+                self.add_prepared(*commit, prepared.clone());
+                self.votes.insert(*commit, vote.clone());
+            }
             RangePart::Versions(all) => versions::import(self.versions.memtable_mut(), all),
             RangePart::Files(files) => self.versions.set_files(files.clone()),
             RangePart::Seal(id, keys) => self.versions.seal(*id, keys.clone()),
@@ -194,7 +205,12 @@ impl Range {
                     true => Some(Place::Prepared(commit, index + 1)),
                     false => prepared(self.prepared.range(commit..).nth(1).map(|(next, _)| next)),
                 };
-                (RangePart::Prepared(commit, part), next)
+                match self.votes.get(&commit) {
+                    Some(vote) if index == 0 => {
+                        (RangePart::Voted(commit, part, vote.clone()), next)
+                    }
+                    _ => (RangePart::Prepared(commit, part), next),
+                }
             }
             Some(Place::Staged(commit)) => {
                 let part = RangePart::Staged(commit, self.staged[&commit].start.clone());
@@ -299,6 +315,7 @@ impl Display for RangePart {
         match self {
             RangePart::Head(head) => Shown(&head.span).fmt(f),
             RangePart::Prepared(commit, _) => write!(f, "prepared {commit}"),
+            RangePart::Voted(commit, ..) => write!(f, "voted {commit}"),
             RangePart::Versions(versions) => write!(f, "{} versions", versions.len()),
             RangePart::Files(files) => write!(f, "{} files", files.len()),
             RangePart::Seal(id, _) => write!(f, "sealed for {id}"),

@@ -81,8 +81,10 @@ impl Range {
         for (commit, prepared) in &self.prepared {
             let mut locks = prepared.locks.clone();
             locks.retain(|(target, _)| target.overlaps(&span));
+            let vote = self.votes.get(commit).filter(|vote| span.contains(&vote.key));
             // Every write has a lock.
-            if !locks.is_empty() {
+            if !locks.is_empty() || vote.is_some() {
+                range.votes.extend(vote.map(|vote| (*commit, vote.clone())));
                 let pieces = prepared.pieces.iter().map(|it| restricted(it, &span)).collect();
                 let anchor = prepared.anchor.clone();
                 range.add_prepared(*commit, Prepared { locks, pieces, anchor, ..*prepared });

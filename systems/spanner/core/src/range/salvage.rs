@@ -8,6 +8,9 @@
 //! so the tail stays if the logs show every piece of each of them. A commit has a piece in each
 //! range that it has read, so all that it has read is there too. Otherwise the whole tail is
 //! undone.
+//!
+//! A commit in one round may have no decision in any of these logs. It counts as committed if they
+//! have all its votes. Its gateway may have aborted it later, so it always belongs to the tail.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -22,7 +25,7 @@ use spanner_keys::{Span, Timestamp};
 use super::evidence::{self, Decision, Evidence, Logs, Trace};
 use super::versions::{self, Version, bounds_of};
 use super::{Mark, Range, RangeCommand, Rewriter};
-use crate::names::RangeId;
+use crate::names::{CommitId, RangeId};
 use crate::spans::{Key, Keys};
 
 const END_OF_TIME: Timestamp = Timestamp(u64::MAX);
@@ -210,10 +213,13 @@ impl Salvage {
 
     /// Ends all commits, merges and locks. Their gateways and leaders are gone.
     fn finish_commits(&mut self) -> Result<(), String> {
+        let counted = self.count_votes();
+        self.evidence.add_voted_decisions(&counted);
         for index in 0..self.ranges.len() {
             while let Some((&commit, prepared)) = self.ranges[index].1.prepared.first_key_value() {
                 let outcomes = &self.ranges[self.index_of(&prepared.anchor)].1.head.outcomes;
-                let recorded = outcomes.recorded(commit);
+                let recorded =
+                    counted.get(&commit).map(|at| Some(*at)).or(outcomes.recorded(commit));
                 if recorded.is_none() && outcomes.get(commit).is_some() {
                     // The coordinator has forgotten the outcome, which others may have applied.
                     self.proven = self.proven.min(Timestamp(prepared.at.0.saturating_sub(1)));
@@ -240,6 +246,26 @@ impl Salvage {
             range.head.is_frozen = false;
         }
         Ok(())
+    }
+
+    /// Returns the timestamps of the undecided commits that have all their votes. It moves the
+    /// proven time before every open vote of a coordinator.
+    fn count_votes(&mut self) -> BTreeMap<CommitId, Timestamp> {
+        let mut counted = BTreeMap::new();
+        for (_, range) in &self.ranges {
+            for &commit in range.votes.keys() {
+                let Some(vote) = range.coordinator_vote(commit) else { continue };
+                let own = range.prepared[&commit].at;
+                self.proven = self.proven.min(Timestamp(own.0.saturating_sub(1)));
+                let latest = vote.other_keys().try_fold(own, |latest, key| {
+                    let (_, other) = &self.ranges[self.index_of(key)];
+                    let applied = other.head.outcomes.recorded(commit).flatten();
+                    Some(latest.max(other.voted_at(commit, key).or(applied)?))
+                });
+                counted.extend(latest.map(|at| (commit, at)));
+            }
+        }
+        counted
     }
 
     /// Returns the ranges, all closed at the same time.

@@ -254,7 +254,7 @@ impl State {
         while let Some(from) = next {
             let (part, rest) = range.part(&from, usize::MAX);
             match part {
-                Part::Prepared(_, prepared) => {
+                Part::Prepared(_, prepared) | Part::Voted(_, prepared, _) => {
                     let changes = prepared.pieces.iter().flat_map(|piece| &piece.changes);
                     state.prepared.extend(changes.map(|change| change.key.clone()));
                 }

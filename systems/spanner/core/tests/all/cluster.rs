@@ -21,6 +21,9 @@ use spanner_keys::{
 
 use crate::drive::directory;
 
+/// The bit of a status that release 4 lacks.
+pub const KNOWS_RELEASE_5: u64 = 1 << 58;
+
 /// A filter passes the values that begin with its program.
 pub struct Prefixes;
 
@@ -69,6 +72,10 @@ pub struct World {
     pub sent: u64,
     /// The messages of single ranges' logs.
     pub sent_by_ranges: u64,
+    /// The writes to all disks.
+    pub syncs: u64,
+    /// Whether every node takes the others for nodes of release 4.
+    is_upgrading: bool,
     pub narrow: Option<NarrowLink>,
     /// The time by which every timer fires late, as on a busy processor.
     pub lateness: Duration,
@@ -84,7 +91,10 @@ pub struct NarrowLink {
 }
 
 impl Driver<StoredNode> for World {
-    fn send(&mut self, to: NodeId, message: Message) {
+    fn send(&mut self, to: NodeId, mut message: Message) {
+        if let (Message::Status(status), true) = (&mut message, self.is_upgrading) {
+            status.mebibytes &= !KNOWS_RELEASE_5;
+        }
         let packet = (self.me, to.0, message);
         self.sent_by_ranges +=
             u64::from(matches!(&packet.2, Message::Ranges(it) if !it.is_periodic()));
@@ -186,6 +196,8 @@ impl Cluster {
             faults,
             sent,
             sent_by_ranges,
+            syncs: 0,
+            is_upgrading: false,
             narrow: None,
             lateness: Duration::ZERO,
         };
@@ -290,6 +302,12 @@ impl Cluster {
         self.start(node);
         self.until("the node is ready", |it| it.world.ready.contains(&node));
         node
+    }
+
+    /// Lets every commit in several ranges take two phases, as during an upgrade.
+    pub fn use_two_phases(&mut self) {
+        self.world.is_upgrading = true;
+        self.run_for(600);
     }
 
     pub fn hold(&mut self, text: &str) {
@@ -480,6 +498,7 @@ impl Cluster {
         host.settle(&mut self.out, &mut self.world);
         while host.pending_frames() > 0 {
             self.disks.entry(node).or_default().append(&mut self.world.frames);
+            self.world.syncs += 1;
             host.synced(host.pending_frames(), &mut self.world);
             host.settle(&mut self.out, &mut self.world);
         }

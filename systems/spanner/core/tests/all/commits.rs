@@ -24,7 +24,7 @@ pub fn two_ranges(mutant: Option<Mutant>) -> Cluster {
 }
 
 /// Merges the range that begins at `m` into the first one.
-fn merge(cluster: &mut Cluster) {
+pub fn merge(cluster: &mut Cluster) {
     cluster.until("they merge", |it| {
         it.submit(0, Call::Advise(bytes("m"), Advice::Merge));
         it.run_for(60);
@@ -78,6 +78,7 @@ fn an_older_transaction_wounds_a_prepared_one_through_its_coordinator() {
 #[test]
 fn the_locks_and_prepares_of_a_dead_gateway_expire() {
     let mut cluster = two_ranges(None);
+    cluster.use_two_phases();
     let transaction = cluster.begin();
     cluster.get(2, exclusive(transaction), "a");
     cluster.hold("n2>n0 r1 Commit n2");

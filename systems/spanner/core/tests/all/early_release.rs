@@ -19,26 +19,6 @@ fn commit_without_resolution(cluster: &mut Cluster, writes: Vec<Write>) -> Times
 }
 
 #[test]
-fn a_commit_in_two_ranges_takes_two_rounds_of_messages() {
-    const COMMITS: u64 = 200;
-    let mut cluster = two_ranges(None);
-    cluster.lead("m", 0);
-    let before = cluster.world().sent_by_ranges;
-    for count in 0..COMMITS {
-        let transaction = cluster.begin();
-        for key in ["z", "a"] {
-            assert_eq!(cluster.get(0, exclusive(transaction), key), Some(count.to_string()));
-        }
-        let next = (count + 1).to_string();
-        cluster.call(0, commit(transaction, vec![put("a", &next), put("z", &next)])).unwrap();
-    }
-    // A round is a message to each of two followers, and their replies. Ticks add a few.
-    let sent = cluster.world().sent_by_ranges - before;
-    assert_eq!(sent / COMMITS, 2 * 4, "{sent}");
-    cluster.settle();
-}
-
-#[test]
 fn reads_and_inserts_see_a_commit_whose_outcome_the_participant_has_not_logged() {
     let mut cluster = two_ranges(None);
     let at =
@@ -74,6 +54,7 @@ fn the_next_leader_of_a_participant_learns_the_outcome_again() {
 #[test]
 fn a_locking_read_waits_if_another_leader_may_have_prepared_more_of_that_commit() {
     let mut cluster = two_ranges(None);
+    cluster.use_two_phases();
     cluster.hold("Read for");
     let reader = cluster.begin();
     let mut ticket = cluster.submit(2, get(shared(reader), "z"));

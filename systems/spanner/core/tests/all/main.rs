@@ -12,6 +12,7 @@ mod impairments;
 mod imports;
 mod map;
 mod members;
+mod one_round;
 mod parts;
 mod present;
 mod ranges;

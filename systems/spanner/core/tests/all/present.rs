@@ -3,7 +3,7 @@
 use spanner::Message;
 use spanner_keys::{Lock, PATIENT, Request, Transaction, View, Write};
 
-use crate::cluster::{Cluster, bytes, commit, exclusive, get, put, value};
+use crate::cluster::{Cluster, KNOWS_RELEASE_5, bytes, commit, exclusive, get, put, value};
 use crate::commits::two_ranges;
 
 fn patient(cluster: &mut Cluster) -> Transaction {
@@ -49,7 +49,6 @@ fn it_ignores_an_open_insert_and_waits_for_an_acknowledged_one() {
 
 #[test]
 fn a_node_of_release_4_gets_an_ordinary_locking_read() {
-    const KNOWS_RELEASE_5: u64 = 1 << 58;
     let mut cluster = two_ranges(None);
     cluster.hold("n1>n0 Status");
     cluster.run_for(600);

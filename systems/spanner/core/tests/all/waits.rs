@@ -3,7 +3,9 @@
 use spanner::{Message, Mutant};
 use spanner_keys::{PATIENT, Read, Refusal, Request, Response, Transaction, View};
 
-use crate::cluster::{bytes, commit, exclusive, forwards, get, put, shared, span, value};
+use crate::cluster::{
+    KNOWS_RELEASE_5, bytes, commit, exclusive, forwards, get, put, shared, span, value,
+};
 use crate::commits::{catches, two_ranges};
 
 #[test]
@@ -94,7 +96,6 @@ fn a_cluster_is_upgraded_once_no_status_is_of_an_earlier_version() {
 
 #[test]
 fn the_formats_of_release_5_wait_for_a_node_of_release_4() {
-    const KNOWS_RELEASE_5: u64 = 1 << 58;
     let mut cluster = two_ranges(None);
     cluster.hold("n1>n0 Status");
     // A status is repeated twice a second.
