@@ -43,10 +43,7 @@ impl Rounds {
     /// Returns the rounds of a commit that begins with these writes. The ranges of a fence or of
     /// the feed should coordinate without a prepare, which would block all their readers.
     pub fn of(writes: &Writes, is_partial: bool, local: &Local) -> Rounds {
-        let settings = &local.settings;
-        let weight = writes.weight();
-        let is_small = weight <= MAX_FULL_PIECES * settings.groups.part_bytes
-            && weight as u64 <= settings.unstaged_bytes();
+        let is_small = writes.weight() <= MAX_FULL_PIECES * local.settings.groups.part_bytes;
         let is_plain = writes.fences.is_empty()
             && writes.changes.last().is_some_and(|last| !last.key.starts_with(feed::PREFIX));
         if local.may_use_format_6 && !is_partial && is_small && is_plain {
