@@ -1,4 +1,4 @@
-//! Spanner's two-phase commit, checked by the monitor of the lab's `two-phase-commit`.
+//! Spanner's commits in one and two rounds, checked by the monitor of `two-phase-commit`.
 //!
 //! Each transaction has a monitor, whose nodes are its client and its ranges. It writes a key of
 //! its own in each of those ranges, so the replicated state of a range shows what it has done:
@@ -112,6 +112,9 @@ fn run(seed: u64, mutant: Option<Mutant>) -> Result<Counts, String> {
     cluster.lead("", 0);
     cluster.split(SHARED_KEYS[1], 1);
     cluster.split(SHARED_KEYS[2], 2);
+    if seed.is_multiple_of(3) {
+        cluster.use_two_phases();
+    }
     cluster.world().faults = 10;
     let (transactions, ranges, counts) = Default::default();
     let mut run = Run { cluster, transactions, ranges, counts };

@@ -67,6 +67,7 @@ fn a_younger_transaction_waits_for_as_long_as_it_takes_even_for_a_key_that_a_sca
 #[test]
 fn an_older_transaction_wounds_a_prepared_one_through_its_coordinator() {
     let mut cluster = two_ranges(None);
+    cluster.use_two_phases();
     let (old, young) = (cluster.begin(), cluster.begin());
     cluster.get(0, exclusive(old), "a");
     let ticket = cluster.submit(2, commit(young, vec![put("a", "1"), put("z", "1")]));
@@ -276,6 +277,7 @@ fn a_read_waits_for_a_transaction_that_is_prepared() {
 #[test]
 fn a_participant_learns_the_decision_after_the_gateway_has_settled_it() {
     catches(Mutant::ForgetsDecision, |mut cluster| {
+        cluster.use_two_phases();
         cluster.hold("Resolve");
         cluster.write(2, vec![put("a", "1"), put("z", "1")]);
         cluster.run_for(200);
@@ -289,6 +291,7 @@ fn a_participant_learns_the_decision_after_the_gateway_has_settled_it() {
 #[test]
 fn a_deposed_leader_does_not_confirm_a_decision_whose_prepare_it_has_missed() {
     let mut cluster = two_ranges(None);
+    cluster.use_two_phases();
     let range = cluster.routes(2)[1].range;
     // n2 takes the range over from n1, and neither n1 nor the coordinator n0 learns that.
     for kind in ["Append", "PreVote", "RequestVote", "Commit term"] {

@@ -49,6 +49,9 @@ fn no_moment_of_the_loss_tears_a_transaction() {
     let mut kept = 0;
     for run in 0..budget::quick_or_long(45, 600) {
         let mut cluster = two_ranges(None);
+        if run % 4 == 0 {
+            cluster.use_two_phases();
+        }
         cluster.run_for(100 + run);
         cluster.world().faults = 15;
         for value in 1..=3 {
@@ -91,7 +94,7 @@ fn all_ranges_go_back_to_the_end_of_one_that_lags() {
 #[test]
 fn an_acknowledged_commit_survives_without_its_second_phase() {
     let mut cluster = two_ranges(None);
-    cluster.run_for(600);
+    cluster.use_two_phases();
     let range = cluster.routes(0)[1].range;
     cluster.hold(&format!("n0>n1 {range} "));
     cluster.write(2, vec![put("a", "1"), put("z", "1")]);
