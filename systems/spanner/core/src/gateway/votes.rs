@@ -119,8 +119,8 @@ fn cut_by_ranges<'a>(portion: &mut Portion, local: &'a Local) -> Vec<Routed<'a>>
 /// Returns the vote of the piece with one of the spans.
 fn vote(span: &Span, anchor: &Bytes, spans: &[Span]) -> Vote {
     if span.contains(anchor) {
-        return Vote { key: anchor.clone(), spans: spans.to_vec(), is_contested: false };
+        return Vote { key: anchor.clone(), spans: spans.to_vec(), is_polling: false };
     }
     let spans = Vec::from([between(anchor, anchor)]);
-    Vote { key: span.start.clone(), spans, is_contested: false }
+    Vote { key: span.start.clone(), spans, is_polling: false }
 }

@@ -80,7 +80,7 @@ impl Leader {
         cx: &Context<'_, impl Parent>,
     ) -> Option<Progress> {
         let commit = piece.commit;
-        if matches!(piece.step, Step::Commit(..)) && cx.range.is_contested(commit) {
+        if matches!(piece.step, Step::Commit(..)) && cx.range.is_polling(commit) {
             return Some(Progress::Wait);
         }
         match (cx.range.outcome(commit, cx.local.mutant), parked.memo.take()) {

@@ -95,7 +95,7 @@ pub struct Leader {
     unresolved: BTreeMap<CommitId, (Vec<Span>, Ticks)>,
     /// The decisions that all participants have applied.
     forgotten: Vec<CommitId>,
-    /// The contested commits that it coordinates.
+    /// The polls of the commits that it coordinates.
     polls: BTreeMap<CommitId, Poll>,
     load: Load,
     pub demand: Demand,
@@ -271,7 +271,7 @@ impl Leader {
             RangeCommand::Prepare(it) | RangeCommand::Stage(it) | RangeCommand::Vote(it, _) => {
                 self.end_unless_prepared(it.commit, it.owner.id, cx)
             }
-            RangeCommand::Contest(_) => self.review_polls(cx),
+            RangeCommand::BeginPoll(_) => self.review_polls(cx),
             RangeCommand::Unstage { commit, at, .. } => self.note_unstaged(*commit, *at, cx),
             RangeCommand::Commit { commit, owner, .. } => {
                 self.end_unless_prepared(*commit, *owner, cx);

@@ -1,9 +1,9 @@
 //! Finds the outcome of a commit in one round whose gateway has not announced it.
 //!
 //! The gateway may have counted all votes and replied, so the coordinator must not presume an
-//! abort. It first logs that the commit is *contested*. From then on the gateway can neither abort
-//! it nor commit it in two phases, so the outcome depends on the votes alone. The coordinator then
-//! *polls* each participant:
+//! abort. It first logs that it begins a *poll*. From then on the gateway can neither abort nor
+//! commit in two phases, so the outcome depends on the votes alone. The coordinator then polls each
+//! participant:
 //!
 //! | the participant has | it answers |
 //! |---|---|
@@ -31,7 +31,7 @@ use crate::range::RangeCommand;
 use crate::settings::Ticks;
 use crate::spans::Keys;
 
-/// The votes of a contested commit that the coordinator has counted.
+/// The votes of a commit that the coordinator has counted.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Poll {
     /// The keys of the votes that it lacks.
@@ -43,11 +43,11 @@ pub(super) struct Poll {
 }
 
 impl Leader {
-    /// As the coordinator, asks for the missing votes of the contested commits.
+    /// As the coordinator, asks for the missing votes of its polls.
     pub(super) fn review_polls(&mut self, cx: &mut Context<'_, impl Parent>) {
         let (range, local) = (cx.range, cx.local);
-        self.polls.retain(|commit, _| range.is_contested(*commit));
-        for (&commit, vote) in range.votes.iter().filter(|(_, vote)| vote.is_contested) {
+        self.polls.retain(|commit, _| range.is_polling(*commit));
+        for (&commit, vote) in range.votes.iter().filter(|(_, vote)| vote.is_polling) {
             let poll = self.polls.entry(commit).or_insert_with(|| Poll {
                 missing: vote.other_keys().cloned().collect(),
                 latest: range.prepared[&commit].at,
@@ -75,7 +75,7 @@ impl Leader {
         cx: &Context<'_, impl Parent>,
     ) -> Progress {
         let Some(poll) = self.polls.get_mut(&commit) else { return Progress::Drop };
-        if !cx.range.is_contested(commit) {
+        if !cx.range.is_polling(commit) {
             return Progress::Drop;
         }
         let Some(at) = at else {

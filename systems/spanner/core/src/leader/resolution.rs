@@ -67,11 +67,11 @@ impl Leader {
         let has_voted = cx.range.coordinator_vote(commit).is_some();
         let outcome = if has_voted { None } else { cx.range.head.outcomes.get(commit) };
         let Some(outcome) = outcome else {
-            let is_pending = cx.range.is_contested(commit)
+            let is_pending = cx.range.is_polling(commit)
                 || (asker.is_some() && self.has_piece_in_flight(commit));
             if self.phase == Phase::Serving && !is_pending {
                 let polls = has_voted && asker.is_some() && !cx.is_mutant(Mutant::PresumesAbort);
-                let command = if polls { RangeCommand::Contest } else { RangeCommand::Abort };
+                let command = if polls { RangeCommand::BeginPoll } else { RangeCommand::Abort };
                 parked.after = self.propose(command(commit));
             }
             return Progress::Wait;

@@ -46,19 +46,19 @@ impl Machine for Range {
                 }
             }
             RangeCommand::Vote(piece, vote) => self.vote(piece, vote, *mutant),
-            RangeCommand::Contest(commit) => self.contest(*commit),
+            RangeCommand::BeginPoll(commit) => self.begin_poll(*commit),
             RangeCommand::Unstage { commit, at, writes, rest } => {
                 self.unstage((*commit, *at), writes, rest.as_ref());
             }
             RangeCommand::Commit { commit, settled, at, participants, writes, .. } => {
                 self.head.outcomes.settle(commit.gateway, settled);
                 self.close(*at);
-                if self.outcome(*commit, *mutant).is_none() && !self.is_contested(*commit) {
+                if self.outcome(*commit, *mutant).is_none() && !self.is_polling(*commit) {
                     self.votes.remove(commit);
                     self.commit(*commit, *at, participants, writes);
                 }
             }
-            RangeCommand::Abort(commit) if self.is_contested(*commit) => {}
+            RangeCommand::Abort(commit) if self.is_polling(*commit) => {}
             RangeCommand::Abort(commit) => {
                 self.votes.remove(commit);
                 self.head.outcomes.record(*commit, None);

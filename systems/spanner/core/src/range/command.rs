@@ -40,7 +40,7 @@ pub enum RangeCommand {
     /// Adds a piece to a prepared transaction.
     Prepare(Preparation),
     /// Decides to commit, and applies the coordinator's own writes. It has no effect after an
-    /// outcome or a `Contest`.
+    /// outcome or a `BeginPoll`.
     Commit {
         commit: CommitId,
         settled: Settled,
@@ -49,7 +49,7 @@ pub enum RangeCommand {
         participants: Vec<Span>,
         writes: Arc<Writes>,
     },
-    /// Decides to abort. It has no effect after an outcome or a `Contest`.
+    /// Decides to abort. It has no effect after an outcome or a `BeginPoll`.
     Abort(CommitId),
     /// Applies one piece of a prepared transaction, which has this weight, or drops all.
     Resolve { commit: CommitId, at: Option<Timestamp>, weight: usize },
@@ -72,7 +72,7 @@ pub enum RangeCommand {
     /// Prepares the only piece of a commit in one round, unless the range knows that commit.
     Vote(Preparation, Vote),
     /// Leaves the outcome of a commit to its votes, if the coordinator's own vote is still open.
-    Contest(CommitId),
+    BeginPoll(CommitId),
 }
 
 /// A piece of a commit that a participant logs.
@@ -158,7 +158,7 @@ impl Display for RangeCommand {
             RangeCommand::Prepare(it) => write!(f, "prepare {} at {}", it.commit, it.at.0),
             RangeCommand::Stage(it) => write!(f, "stage {} at {}", it.commit, it.at.0),
             RangeCommand::Vote(it, _) => write!(f, "vote {} at {}", it.commit, it.at.0),
-            RangeCommand::Contest(commit) => write!(f, "contest {commit}"),
+            RangeCommand::BeginPoll(commit) => write!(f, "begin poll {commit}"),
             RangeCommand::Unstage { commit, at, .. } => write!(f, "unstage {commit} at {}", at.0),
             RangeCommand::Commit { commit, at, .. } => write!(f, "commit {commit} at {}", at.0),
             RangeCommand::Abort(commit) => write!(f, "abort {commit}"),

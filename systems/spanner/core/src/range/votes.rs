@@ -27,7 +27,7 @@ pub struct Vote {
     /// the spans of all pieces. A participant names the anchor, because it may still be polled.
     pub spans: Vec<Span>,
     /// Whether the coordinator polls the participants. Only their votes decide from then on.
-    pub is_contested: bool,
+    pub is_polling: bool,
 }
 
 impl Vote {
@@ -53,8 +53,8 @@ impl Range {
         self.votes.get(&commit).filter(|vote| vote.key == self.prepared[&commit].anchor)
     }
 
-    pub(crate) fn is_contested(&self, commit: CommitId) -> bool {
-        self.votes.get(&commit).is_some_and(|vote| vote.is_contested)
+    pub(crate) fn is_polling(&self, commit: CommitId) -> bool {
+        self.votes.get(&commit).is_some_and(|vote| vote.is_polling)
     }
 
     pub(super) fn vote(&mut self, piece: &Preparation, vote: &Vote, mutant: Option<Mutant>) {
@@ -66,9 +66,9 @@ impl Range {
         }
     }
 
-    pub(super) fn contest(&mut self, commit: CommitId) {
+    pub(super) fn begin_poll(&mut self, commit: CommitId) {
         if let Some(vote) = self.votes.get_mut(&commit) {
-            vote.is_contested = true;
+            vote.is_polling = true;
         }
     }
 

@@ -241,7 +241,7 @@ fn a_survivor_keeps_a_commit_of_which_it_has_only_the_votes() {
 }
 
 /// The sample is a checkpoint of n2 with both votes of a commit. Its log has the votes of another
-/// one, and the coordinator contests both.
+/// one, and the coordinator polls for both.
 #[test]
 fn the_records_of_format_6_are_served() {
     let mut cluster = Cluster::stopped(3, Settings::default(), None, 1);
