@@ -32,8 +32,8 @@ pub(super) struct Audit {
     requests: BTreeMap<(NodeId, RequestId), (RangeId, RangeRequest)>,
     /// The timestamps that coordinators have told it.
     decisions: BTreeMap<CommitId, Timestamp>,
-    /// The transactions whose fate is with a coordinator, each with the number of its call.
-    undecided: BTreeMap<TransactionId, u64>,
+    /// The transactions whose fate is with a coordinator.
+    undecided: BTreeMap<TransactionId, Undecided>,
     /// The commit of each transaction of its gateway.
     commits: BTreeMap<TransactionId, CommitId>,
     /// The commits that its gateway has declared aborted.
@@ -47,6 +47,14 @@ pub(super) struct Audit {
     downgraded: BTreeSet<TransactionId>,
     /// For each read of its gateway, the latest commit that an answer has reflected.
     reflected: BTreeMap<u64, Timestamp>,
+}
+
+/// The latest request that has let a coordinator commit a transaction.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Undecided {
+    request: RequestId,
+    /// The refusal of a vote decides nothing: another copy may be logged, and a poll may commit.
+    is_vote: bool,
 }
 
 /// States that a key stays locked and unchanged for as long as a token is valid.
@@ -93,8 +101,11 @@ impl Audit {
                 let latest = self.reflected.entry(id.1).or_default();
                 *latest = (*newest).max(*latest);
             }
-            Message::Answer(id, Answer::Outcome(None) | Answer::Refused(..)) => {
-                self.undecided.retain(|_, call| *call != id.1);
+            Message::Answer(id, Answer::Outcome(None)) => {
+                self.undecided.retain(|_, it| it.request.1 != id.1);
+            }
+            Message::Answer(id, Answer::Refused(..)) => {
+                self.undecided.retain(|_, it| it.is_vote || it.request != *id);
             }
             _ => {}
         }
@@ -145,7 +156,8 @@ impl Audit {
                     Step::Vote(anchor, vote) if vote.key == anchor => &vote.spans,
                     _ => return Ok(()),
                 };
-                self.undecided.insert(piece.owner.id, id.1);
+                let is_vote = matches!(piece.step, Step::Vote(..));
+                self.undecided.insert(piece.owner.id, Undecided { request: *id, is_vote });
                 let session = sessions.get(&id_of(piece.owner.id.number));
                 let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
                 require(is_whole, "the transaction has used further keys")
