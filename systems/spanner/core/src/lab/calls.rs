@@ -69,9 +69,7 @@ impl Server {
                 return self.set_slow_disk(false, out);
             }
             Action::Forget => return self.forget(out),
-            Action::Restart => {
-                return self.with_node(out, |node, out| node.request(Input::Stop, out));
-            }
+            Action::Restart => return self.begin_stop(out),
             Action::Disturb(disturbance) => return self.disturb(disturbance, out),
             Action::Time(asked, time) => {
                 (Caller::Nobody, Call::Machine(self.deployment.reading(asked, time)))

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
+use std::time::Duration;
 
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use served::{Connection, Exit, Input, Output, Peers, Served};
@@ -23,6 +24,10 @@ use crate::{Counts, Node, RangeId};
 /// only at a crash, so no record of the same start would follow one.
 const SAVES_PER_CHECKPOINT: u64 = 61;
 
+/// The time after which the program ends a node that it has asked to stop: the longest election
+/// timeout without `--election-timeout`.
+const STOP_TIMEOUT: Duration = Duration::from_millis(250);
+
 /// A simulated computer, which runs at most one member at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Server {
@@ -33,6 +38,8 @@ pub struct Server {
     pub(super) node: Option<Node>,
     pub(super) drive: Drive,
     pub(super) has_exited: bool,
+    /// The time at which the program ends, whatever its node does.
+    stop_at: Option<Moment>,
     peers: Peers,
     /// The members that have sent to it since its peers changed. It connects back to them, because
     /// one that it does not know yet may be the leader.
@@ -69,6 +76,7 @@ impl Server {
             joined: None,
             drive: Drive::default(),
             has_exited: false,
+            stop_at: None,
             peers: Peers::default(),
             callers: BTreeSet::new(),
             sessions: BTreeMap::new(),
@@ -114,12 +122,8 @@ impl Server {
                     let connected = members.iter().map(|peer| peer.member).collect();
                     self.report(Connection::Connected(connected), out);
                 }
-                Output::Exit(reason) => {
-                    self.stop(out);
-                    if reason == Exit::Stopped {
-                        out.send_durable(self.deployment.address, Message::Stopped(me));
-                    }
-                }
+                Output::Exit(Exit::Stopped) => self.stop_for_restart(me, out),
+                Output::Exit(_) => self.stop(out),
                 _ => {}
             }
         }
@@ -202,9 +206,24 @@ impl Server {
         self.with_node(out, |node, out| node.request(Input::Connection(connection), out));
     }
 
+    /// Asks the node to hand its duties over and exit, as the program does on a signal.
+    pub(super) fn begin_stop(&mut self, out: &mut Out<Self>) {
+        if self.running().is_some() && self.stop_at.is_none() {
+            self.stop_at = Some(out.now() + STOP_TIMEOUT.max(Node::STOP_TIME));
+            self.with_node(out, |node, out| node.request(Input::Stop, out));
+        }
+    }
+
+    /// Ends the program, and starts it again once its log is durable.
+    fn stop_for_restart(&mut self, member: NodeId, out: &mut Out<Self>) {
+        self.stop(out);
+        out.send_durable(self.deployment.address, Message::Stopped(member));
+    }
+
     /// Ends the program. Its clients lose their connections.
     fn stop(&mut self, out: &mut Out<Self>) {
         self.has_exited = true;
+        self.stop_at = None;
         for id in mem::take(&mut self.sessions).into_keys() {
             out.indicate(Response::Ended(id, Outcome::Unknown));
         }
@@ -363,6 +382,10 @@ impl Process for Server {
     fn flush(&mut self, out: &mut Out<Self>) {
         self.flushed = self.node.as_ref().map(Node::counts).unwrap_or_default();
         self.with_node(out, Node::flush);
+        if self.stop_at.is_some_and(|at| at <= out.now()) {
+            let member = self.running().expect("An exit clears the deadline.").member.id();
+            self.stop_for_restart(member, out);
+        }
         self.checkpoint(out);
         self.begin_jobs(out);
     }
