@@ -65,6 +65,11 @@ impl Outcomes {
         self.recorded(commit).or_else(|| self.is_settled(commit).then_some(None))
     }
 
+    /// Returns whether a commit is settled, and has no recorded outcome. It may have committed.
+    pub(super) fn has_forgotten(&self, commit: CommitId) -> bool {
+        self.recorded(commit).is_none() && self.is_settled(commit)
+    }
+
     /// Records an outcome, unless there is one.
     pub fn record(&mut self, commit: CommitId, at: Option<Timestamp>) {
         if self.get(commit).is_none() {

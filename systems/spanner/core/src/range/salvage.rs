@@ -220,7 +220,7 @@ impl Salvage {
                 let outcomes = &self.ranges[self.index_of(&prepared.anchor)].1.head.outcomes;
                 let recorded =
                     counted.get(&commit).map(|at| Some(*at)).or(outcomes.recorded(commit));
-                if recorded.is_none() && outcomes.get(commit).is_some() {
+                if recorded.is_none() && outcomes.has_forgotten(commit) {
                     // The coordinator has forgotten the outcome, which others may have applied.
                     self.proven = self.proven.min(Timestamp(prepared.at.0.saturating_sub(1)));
                 }
@@ -249,20 +249,30 @@ impl Salvage {
     }
 
     /// Returns the timestamps of the undecided commits that have all their votes. It moves the
-    /// proven time before every open vote of a coordinator.
+    /// proven time before those, and before any commit that a participant has forgotten.
+    ///
+    /// Any other missing vote is refused, or later than its range's `closed` time. That commit
+    /// cannot precede the proven time, however long its other votes have waited.
     fn count_votes(&mut self) -> BTreeMap<CommitId, Timestamp> {
         let mut counted = BTreeMap::new();
         for (_, range) in &self.ranges {
             for &commit in range.votes.keys() {
                 let Some(vote) = range.coordinator_vote(commit) else { continue };
                 let own = range.prepared[&commit].at;
-                self.proven = self.proven.min(Timestamp(own.0.saturating_sub(1)));
-                let latest = vote.other_keys().try_fold(own, |latest, key| {
+                let mut latest = Some(own);
+                for key in vote.other_keys() {
                     let (_, other) = &self.ranges[self.index_of(key)];
-                    let applied = other.head.outcomes.recorded(commit).flatten();
-                    Some(latest.max(other.voted_at(commit, key).or(applied)?))
-                });
-                counted.extend(latest.map(|at| (commit, at)));
+                    let outcomes = &other.head.outcomes;
+                    let at = other.voted_at(commit, key).or(outcomes.recorded(commit).flatten());
+                    if at.is_none() && outcomes.has_forgotten(commit) {
+                        self.proven = self.proven.min(Timestamp(own.0.saturating_sub(1)));
+                    }
+                    latest = latest.zip(at).map(|(latest, at)| latest.max(at));
+                }
+                if let Some(at) = latest {
+                    self.proven = self.proven.min(Timestamp(at.0.saturating_sub(1)));
+                    counted.insert(commit, at);
+                }
             }
         }
         counted

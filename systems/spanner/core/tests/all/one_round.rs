@@ -1,5 +1,7 @@
 //! A small commit in several ranges takes one round, and its votes decide it.
 
+use std::time::Duration;
+
 use spanner::{Mutant, Settings};
 use spanner_keys::{Refusal, Request, Response, Timestamp, View, Write};
 
@@ -224,6 +226,40 @@ fn a_silent_participant_makes_the_commit_unavailable_and_not_unknown() {
     let ticket = submit(&mut cluster);
     assert!(matches!(cluster.finish(ticket), Err(Refusal::Unavailable(_))));
     assert_eq!(read(&mut cluster, 0, View::Strong), ["0", "0"]);
+}
+
+#[test]
+fn a_survivor_keeps_the_commits_after_a_vote_that_waits_for_another() {
+    let settings = Settings { retention: Duration::from_secs(2), ..Settings::default() };
+    let mut cluster = Cluster::with(3, settings, None, 1);
+    cluster.split("m", 1);
+    let holder = cluster.begin();
+    cluster.get(0, exclusive(holder), "z");
+    let mut ticket = submit(&mut cluster);
+    for count in 1..=8 {
+        cluster.write(0, vec![put("b", &count.to_string())]);
+        cluster.run_for(1000);
+        assert_eq!(cluster.poll(&mut ticket), None);
+    }
+    assert!(!cluster.take_over(2).unwrap().contains("undone"));
+    let values = ["a", "b", "z"].map(|key| cluster.get(2, View::Strong, key));
+    assert_eq!(values, [None, Some("8".into()), None]);
+}
+
+#[test]
+fn a_survivor_undoes_a_commit_of_which_a_participant_has_forgotten_its_vote() {
+    let mut cluster = two_ranges(None);
+    commit_silently(&mut cluster);
+    // The coordinator's replica on n2 passes the time of the commit, and misses its outcome.
+    cluster.write(0, vec![put("b", "1")]);
+    cluster.run_for(600);
+    cluster.take_held();
+    cluster.hold(">n2 r1 ");
+    cluster.run_for(2000);
+    cluster.write(2, vec![put("y", "1")]);
+    cluster.run_for(100);
+    assert!(cluster.take_over(2).unwrap().contains("undone"));
+    assert_eq!(read(&mut cluster, 2, View::Strong), ["0", "0"]);
 }
 
 #[test]
