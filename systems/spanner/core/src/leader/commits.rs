@@ -81,7 +81,8 @@ impl Leader {
     ) -> Option<Progress> {
         let commit = piece.commit;
         if matches!(piece.step, Step::Commit(..)) && cx.range.is_polling(commit) {
-            return Some(Progress::Wait);
+            // A poll has no time limit. The gateway asks again until its patience ends.
+            return Some(Progress::Drop);
         }
         match (cx.range.outcome(commit, cx.local.mutant), parked.memo.take()) {
             (Some(Some(at)), _) => return Some(Progress::Answer(Answer::Outcome(Some(at)))),

@@ -67,6 +67,10 @@ impl Leader {
         let has_voted = cx.range.coordinator_vote(commit).is_some();
         let outcome = if has_voted { None } else { cx.range.head.outcomes.get(commit) };
         let Some(outcome) = outcome else {
+            if asker.is_none() && cx.range.is_polling(commit) {
+                // A poll has no time limit. The gateway asks again until its patience ends.
+                return Progress::Drop;
+            }
             let is_pending = cx.range.is_polling(commit)
                 || (asker.is_some() && self.has_piece_in_flight(commit));
             if self.phase == Phase::Serving && !is_pending {

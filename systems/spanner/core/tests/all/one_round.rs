@@ -229,6 +229,37 @@ fn a_silent_participant_makes_the_commit_unavailable_and_not_unknown() {
 }
 
 #[test]
+fn a_poll_without_an_answer_makes_the_commit_unknown() {
+    for has_new_route in [false, true] {
+        let mut cluster = two_ranges(None);
+        let participant = cluster.routes(2)[1].range;
+        let (votes, polls) = (format!("{participant} Vote n2"), format!("{participant} Poll n2"));
+        cluster.hold(&votes);
+        let transaction = cluster.begin();
+        let writes = ["a", "n", "z"].map(|key| put(key, "1"));
+        let ticket = cluster.submit(2, commit(transaction, writes.into()));
+        cluster.run_for(20);
+        // The coordinator takes the gateway for dead.
+        cluster.hold("n2>n0");
+        cluster.hold("n2>n1");
+        cluster.hold(&polls);
+        cluster.run_for(3000);
+        assert!(cluster.take_held().iter().any(|(_, _, it)| it.to_string().contains(&polls)));
+        cluster.hold(&votes);
+        cluster.hold(&polls);
+        if has_new_route {
+            cluster.split("y", 1);
+        } else {
+            cluster.submit(2, Request::Abort(transaction.number));
+        }
+        let outcome = cluster.finish(ticket);
+        assert!(matches!(outcome, Err(Refusal::Unknown(_))), "{outcome:?}");
+        cluster.take_held();
+        assert_eq!(read(&mut cluster, 0, View::Strong), ["0", "0"]);
+    }
+}
+
+#[test]
 fn a_survivor_keeps_the_commits_after_a_vote_that_waits_for_another() {
     let settings = Settings { retention: Duration::from_secs(2), ..Settings::default() };
     let mut cluster = Cluster::with(3, settings, None, 1);
