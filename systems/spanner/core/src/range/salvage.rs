@@ -8,6 +8,9 @@
 //! so the tail stays if the logs show every piece of each of them. A commit has a piece in each
 //! range that it has read, so all that it has read is there too. Otherwise the whole tail is
 //! undone.
+//!
+//! A commit in one round may have no decision in any of these logs. It counts as committed if they
+//! have all its votes. Its gateway may have aborted it later, so it always belongs to the tail.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -22,7 +25,7 @@ use spanner_keys::{Span, Timestamp};
 use super::evidence::{self, Decision, Evidence, Logs, Trace};
 use super::versions::{self, Version, bounds_of};
 use super::{Mark, Range, RangeCommand, Rewriter};
-use crate::names::RangeId;
+use crate::names::{CommitId, RangeId};
 use crate::spans::{Key, Keys};
 
 const END_OF_TIME: Timestamp = Timestamp(u64::MAX);
@@ -210,11 +213,14 @@ impl Salvage {
 
     /// Ends all commits, merges and locks. Their gateways and leaders are gone.
     fn finish_commits(&mut self) -> Result<(), String> {
+        let counted = self.count_votes();
+        self.evidence.add_voted_decisions(&counted);
         for index in 0..self.ranges.len() {
             while let Some((&commit, prepared)) = self.ranges[index].1.prepared.first_key_value() {
                 let outcomes = &self.ranges[self.index_of(&prepared.anchor)].1.head.outcomes;
-                let recorded = outcomes.recorded(commit);
-                if recorded.is_none() && outcomes.get(commit).is_some() {
+                let recorded =
+                    counted.get(&commit).map(|at| Some(*at)).or(outcomes.recorded(commit));
+                if recorded.is_none() && outcomes.has_forgotten(commit) {
                     // The coordinator has forgotten the outcome, which others may have applied.
                     self.proven = self.proven.min(Timestamp(prepared.at.0.saturating_sub(1)));
                 }
@@ -240,6 +246,36 @@ impl Salvage {
             range.head.is_frozen = false;
         }
         Ok(())
+    }
+
+    /// Returns the timestamps of the undecided commits that have all their votes. It moves the
+    /// proven time before those, and before any commit that a participant has forgotten.
+    ///
+    /// Any other missing vote is refused, or later than its range's `closed` time. That commit
+    /// cannot precede the proven time, however long its other votes have waited.
+    fn count_votes(&mut self) -> BTreeMap<CommitId, Timestamp> {
+        let mut counted = BTreeMap::new();
+        for (_, range) in &self.ranges {
+            for &commit in range.votes.keys() {
+                let Some(vote) = range.coordinator_vote(commit) else { continue };
+                let own = range.prepared[&commit].at;
+                let mut latest = Some(own);
+                for key in vote.other_keys() {
+                    let (_, other) = &self.ranges[self.index_of(key)];
+                    let outcomes = &other.head.outcomes;
+                    let at = other.voted_at(commit, key).or(outcomes.recorded(commit).flatten());
+                    if at.is_none() && outcomes.has_forgotten(commit) {
+                        self.proven = self.proven.min(Timestamp(own.0.saturating_sub(1)));
+                    }
+                    latest = latest.zip(at).map(|(latest, at)| latest.max(at));
+                }
+                if let Some(at) = latest {
+                    self.proven = self.proven.min(Timestamp(at.0.saturating_sub(1)));
+                    counted.insert(commit, at);
+                }
+            }
+        }
+        counted
     }
 
     /// Returns the ranges, all closed at the same time.
