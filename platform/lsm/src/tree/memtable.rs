@@ -4,7 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use storage::tree::{Entries, Position, RunWriter, Tree};
+use storage::tree::{Entries, NewEntry, Position, Tree};
 
 use super::bounds::Bounds;
 use super::retention::Collector;
@@ -51,17 +51,34 @@ impl Memtable {
         let ascends = || versions.clone().is_sorted_by(|one, next| one.0 < next.0);
         let is_run = versions.len() >= MANY && ascends();
         let entries = versions.map(|(position, value)| new_entry(position, value));
-        if !is_run {
-            return entries.for_each(|entry| _ = self.entries.insert(entry));
+        if is_run {
+            self.add_run(&Vec::from_iter(entries));
+        } else {
+            entries.for_each(|entry| _ = self.entries.insert(entry));
         }
-        let mut run = RunWriter::default();
-        entries.for_each(|entry| run.push(entry));
-        self.entries.extend(run.finish());
+    }
+
+    /// Removes all versions before a position.
+    pub fn remove_before(&mut self, position: Position<'_>) {
+        let before = self.entries.count();
+        self.entries.remove_before(position);
+        self.count -= (before - self.entries.count()) as u64;
     }
 
     /// Removes a version.
     pub fn remove(&mut self, position: Position<'_>) {
         self.count -= u64::from(self.entries.remove(position));
+    }
+
+    /// Adds ascending versions. They become whole blocks unless another version lies among them.
+    fn add_run(&mut self, run: &[NewEntry<'_>]) {
+        let [first, .., last] = run else { unreachable!("A run has many versions.") };
+        let next = self.cursor(first.position()).next();
+        if next.is_none_or(|next| next.position() > last.position()) {
+            self.entries.insert_all(run);
+        } else {
+            run.iter().for_each(|entry| _ = self.entries.insert(*entry));
+        }
     }
 
     pub(super) fn count(&self) -> u64 {

@@ -3,11 +3,12 @@
 mod model_tree;
 mod simulation;
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use files::{Files, Image, MemoryFiles};
 use lsm::table::Cache;
-use lsm::tree::{Bounds, FileId, FlushError, Pins, Position, Reader, Retention, Tree};
+use lsm::tree::{Bounds, FileId, FlushError, Memtable, Pins, Position, Reader, Retention, Tree};
 use model::Random;
 use model_tree::{Pair, attempt, key};
 
@@ -159,5 +160,27 @@ fn the_files_of_a_growing_tree_stay_few() {
         pair.write(&mut random, 100_000);
         pair.flush_as_advised();
         assert!(pair.tree.files().len() <= 7);
+    }
+}
+
+#[test]
+fn runs_of_versions_land_after_between_and_among_others() {
+    let mut random = Random::new(1);
+    let mut memtable = Memtable::default();
+    let mut expected = BTreeMap::new();
+    for round in 0..60_u8 {
+        let first = random.below(20_000) as u16;
+        let keys =
+            Vec::from_iter((first..first + 32 + random.below(600) as u16).map(u16::to_be_bytes));
+        let value = [round];
+        memtable.add(keys.iter().map(|name| (Position { name, revision: 1 }, Some(&value[..]))));
+        expected.extend(keys.into_iter().map(|key| (key, value)));
+        if round % 10 == 9 {
+            let start = (u16::from(round) * 50).to_be_bytes();
+            memtable.remove_before(Position { name: &start, revision: 1 });
+            expected = expected.split_off(&start);
+        }
+        let found = memtable.versions(Position::FIRST).map(|it| (it.key(), it.value().unwrap()));
+        assert!(found.eq(expected.iter().map(|(key, value)| (&key[..], &value[..]))));
     }
 }
