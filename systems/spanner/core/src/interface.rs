@@ -25,7 +25,7 @@ use crate::spans::Key;
 
 /// The version of the format of [`Record`]. Format 1 lacks `Aligned` and `Trace`, format 2
 /// names no files, format 3 stages no writes, format 4 flushes no incoming state, and format 5 has
-/// no votes.
+/// neither votes nor packed changes.
 pub const FORMAT: u32 = 6;
 
 /// An operation of the cluster's own log, which has the members.

@@ -96,6 +96,7 @@ mod mutant;
 mod names;
 mod node;
 mod operation;
+mod portion;
 mod range;
 mod registry;
 mod routes;

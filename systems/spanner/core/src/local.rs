@@ -28,6 +28,20 @@ pub struct Local {
     pub hashed_locks: usize,
 }
 
+impl Local {
+    /// Returns the number of changes from which a piece is packed, if all members can read that.
+    pub fn packed_from(&self) -> Option<usize> {
+        self.may_use_format_6.then_some(self.settings.batches.packed_changes)
+    }
+
+    /// Returns the size of a commit above which its writes are staged. Until then they stay in
+    /// memory. A short one takes about four times its size there, unless it is packed.
+    pub fn unstaged_bytes(&self) -> u64 {
+        let shares = if self.may_use_format_6 { self.settings.batches.unstaged_shares } else { 1 };
+        self.settings.memory_bytes / 64 * shares as u64
+    }
+}
+
 /// The counts of a node's work since its start.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Counts {

@@ -35,6 +35,8 @@ named! {
         RemovesFilesEarly,
         /// A file is removed while a transfer still needs it.
         RemovesSentFiles,
+        /// A leader takes all keys of a packed piece for new if the first one is.
+        ChecksFirstInsert,
         /// A coordinator aborts a commit in one round without asking for the other votes.
         PresumesAbort,
         /// A participant says that it has not voted, and logs nothing that prevents a late vote.

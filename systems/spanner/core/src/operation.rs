@@ -1,18 +1,17 @@
 //! A client's request, checked against the limits and with its writes in order.
 
-use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Read, Refusal, Request, Span, Write};
+use spanner_keys::{Packed, Read, Refusal, Request, Span, Write};
 
-use crate::message::Claim;
-use crate::range::{Change, Writes};
+use crate::portion::Portion;
+use crate::range::Change;
 use crate::settings::{MAX_KEY, MAX_SPAN_BYTES, MAX_VALUE};
-use crate::spans::{Key, Keys, clip, widen};
+use crate::spans::{Key, Keys};
 
 /// A [`Request`] that is ready for the event loop. Sorting a million writes there would delay its
 /// heartbeats, so the caller's thread does that.
@@ -20,20 +19,11 @@ use crate::spans::{Key, Keys, clip, widen};
 pub struct Operation {
     /// The request, without its writes.
     pub(crate) request: Request,
-    pub(crate) writes: Writes,
+    pub(crate) writes: Portion,
     /// The bytes of the keys and values that it sets.
     pub(crate) bytes: u64,
     /// Why it fails, whatever the state is.
     pub(crate) refusal: Option<Refusal>,
-}
-
-/// Writes and claims that are not cut into pieces yet.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Portion {
-    changes: VecDeque<Change>,
-    clears: Vec<Span>,
-    fences: Vec<Span>,
-    claims: Vec<Claim>,
 }
 
 impl From<Request> for Operation {
@@ -43,57 +33,10 @@ impl From<Request> for Operation {
             Request::Commit { writes, .. } | Request::CommitPart { writes, .. } => {
                 order(core::mem::take(writes))
             }
-            _ => Ok(Writes::default()),
+            _ => Ok(Portion::default()),
         };
         let writes = writes.map_err(|it| _ = refusal.get_or_insert(it)).unwrap_or_default();
-        let sizes =
-            writes.changes.iter().filter_map(|it| Some(it.key.len() + it.value.as_ref()?.len()));
-        Operation { request, bytes: sizes.sum::<usize>() as u64, writes, refusal }
-    }
-}
-
-impl Portion {
-    pub fn new(Writes { changes, clears, fences }: Writes, claims: Vec<Claim>) -> Portion {
-        Portion { changes: changes.into(), clears, fences, claims }
-    }
-
-    /// Returns its first key, unless it is empty.
-    pub fn start(&self) -> Option<&Bytes> {
-        self.spans().map(|span| &span.start).chain(self.changes.front().map(|it| &it.key)).min()
-    }
-
-    /// Removes and returns the beginning: what lies in a range, up to about `limit` bytes. The span
-    /// covers it, and no key of the rest.
-    pub fn cut(&mut self, range: &Span, limit: usize) -> Option<(Span, Writes, Vec<Claim>)> {
-        let mut weight = 0;
-        let fits = |change: &&Change| {
-            let fits = weight < limit.max(1) && range.contains(&change.key);
-            weight += change.weight();
-            fits
-        };
-        let count = self.changes.iter().take_while(fits).count();
-        let changes = Vec::from_iter(self.changes.drain(..count));
-        let next = self.changes.front().map(|it| &it.key).filter(|key| range.contains(key));
-        let taken = Span { start: range.start.clone(), end: next.or(range.end.as_ref()).cloned() };
-        let (clears, fences) = (clip(&self.clears, &taken), clip(&self.fences, &taken));
-        let clipped =
-            |it: &Claim| Some(Claim { span: it.span.intersect(&taken)?, token: it.token });
-        let claims = Vec::from_iter(self.claims.iter().filter_map(clipped));
-        let shorten = |span: &mut Span| {
-            let [_, rest] = span.without(&taken);
-            rest.map(|rest| *span = rest).is_some()
-        };
-        self.clears.retain_mut(shorten);
-        self.fences.retain_mut(shorten);
-        self.claims.retain_mut(|claim| shorten(&mut claim.span));
-        let writes = Writes { changes, clears, fences };
-        let mut hull = writes.hull();
-        claims.iter().for_each(|claim| widen(&mut hull, &claim.span));
-        Some((hull?, writes, claims))
-    }
-
-    fn spans(&self) -> impl Iterator<Item = &Span> {
-        self.clears.iter().chain(&self.fences).chain(self.claims.iter().map(|claim| &claim.span))
+        Operation { request, bytes: writes.set_bytes() as u64, writes, refusal }
     }
 }
 
@@ -122,6 +65,8 @@ fn check(request: &Request) -> Result<(), Refusal> {
                     key(it).and(limit("A value", value.len(), MAX_VALUE))
                 }
                 Write::Delete(it) => key(it),
+                Write::Packed(block) => limit("A key", block.summary().longest_key, MAX_KEY)
+                    .and(limit("A value", block.summary().longest_value, MAX_VALUE)),
                 Write::Clear(it) | Write::Fence(it) => {
                     span_bytes += it.weight();
                     span(it).and(limit("The list of cleared spans", span_bytes, MAX_SPAN_BYTES))
@@ -137,8 +82,11 @@ fn check(request: &Request) -> Result<(), Refusal> {
 }
 
 /// Returns writes with the same effect, sorted and with each key once.
-fn order(list: Vec<Write>) -> Result<Writes, Refusal> {
-    let (mut writes, mut changes) = (Writes::default(), Vec::with_capacity(list.len()));
+fn order(mut list: Vec<Write>) -> Result<Portion, Refusal> {
+    if !may_keep_blocks(&list) {
+        list = Write::unpack_all(list);
+    }
+    let (mut writes, mut changes) = (Portion::default(), Vec::with_capacity(list.len()));
     for write in list {
         let (key, value, is_insert) = match write {
             Write::Put(key, value) => (key, Some(value), false),
@@ -147,6 +95,10 @@ fn order(list: Vec<Write>) -> Result<Writes, Refusal> {
             Write::Clear(span) | Write::Fence(span) if span.is_empty() => continue,
             Write::Clear(span) => {
                 writes.clears.push(span);
+                continue;
+            }
+            Write::Packed(block) => {
+                writes.blocks.push_back(block);
                 continue;
             }
             Write::Fence(span) => {
@@ -175,9 +127,34 @@ fn order(list: Vec<Write>) -> Result<Writes, Refusal> {
             (change.value, place) = (later.value, at);
         }
         change.value.take_if(|_| is_cleared(place, usize::MAX));
-        writes.changes.push(change);
+        writes.changes.push_back(change);
     }
     Ok(writes)
+}
+
+/// Returns whether the packed blocks ascend, and no other write depends on their place in the list.
+fn may_keep_blocks(list: &[Write]) -> bool {
+    let mut blocks: Vec<&Packed> = Vec::new();
+    let mut has_clears = false;
+    for write in list {
+        match write {
+            Write::Clear(_) if !blocks.is_empty() => return false,
+            Write::Clear(_) => has_clears = true,
+            Write::Packed(block) if has_clears && block.summary().has_inserts => return false,
+            Write::Packed(block) => blocks.push(block),
+            _ => {}
+        }
+    }
+    let is_among_blocks = |write: &Write| {
+        let (Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key)) = write else {
+            return false;
+        };
+        let place = blocks.partition_point(|block| block.summary().last < key);
+        blocks.get(place).is_some_and(|block| block.summary().first <= key)
+    };
+    blocks.is_empty()
+        || blocks.is_sorted_by(|one, next| one.summary().last < next.summary().first)
+            && !list.iter().any(is_among_blocks)
 }
 
 impl Display for Operation {
@@ -185,10 +162,10 @@ impl Display for Operation {
         match &self.request {
             Request::Read { view, reads, .. } => write!(f, "{} reads {view:?}", reads.len()),
             Request::Commit { transaction, .. } => {
-                write!(f, "commit {} with {} writes", transaction.number, self.writes.changes.len())
+                write!(f, "commit {} with {} writes", transaction.number, self.writes.count())
             }
             Request::CommitPart { transaction, part, .. } => {
-                let count = self.writes.changes.len();
+                let count = self.writes.count();
                 write!(f, "{part:?} part of commit {} with {count} writes", transaction.number)
             }
             Request::Abort(number) => write!(f, "abort {number}"),

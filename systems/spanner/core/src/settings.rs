@@ -28,6 +28,10 @@ pub struct Batches {
     pub(crate) named_pieces: usize,
     /// The pieces of a commit that are in flight at a time.
     pub(crate) pieces: usize,
+    /// The changes from which a piece is packed.
+    pub(crate) packed_changes: usize,
+    /// The 64ths of [`Settings::memory_bytes`] above which a commit of packed pieces is staged.
+    pub(crate) unstaged_shares: usize,
     /// The requests of a read that are in flight at a time.
     pub(crate) reads: usize,
     /// The confirmations of locks that are in flight at a time.
@@ -65,6 +69,10 @@ impl Batches {
         // With the longest keys, their spans have 1 MiB.
         named_pieces: 32,
         pieces: 64,
+        // From here on, a memtable takes them as whole blocks.
+        packed_changes: 32,
+        // 128 MiB, or three million short index entries.
+        unstaged_shares: 4,
         // Their answers have at most 2 MiB, unless single rows are larger than a page.
         reads: 8,
         // Each answer has two keys, so they have at most 2 MiB too.
@@ -98,6 +106,8 @@ impl Batches {
         Batches {
             named_pieces: served.named_pieces.min(limit),
             pieces: served.pieces.min(limit),
+            packed_changes: served.packed_changes.min(limit),
+            unstaged_shares: served.unstaged_shares.min(limit),
             reads: served.reads.min(limit),
             confirmations: served.confirmations.min(limit),
             routes: served.routes.min(limit),
@@ -298,12 +308,6 @@ impl Settings {
     /// twice that, and an entry takes about twice its bytes.
     pub(crate) fn log_bytes(&self) -> u64 {
         self.memory_bytes / 16
-    }
-
-    /// Returns the size of a commit above which its writes are staged. Until then they stay in
-    /// memory, where a short one takes about four times its size.
-    pub(crate) fn unstaged_bytes(&self) -> u64 {
-        self.memory_bytes / 64
     }
 
     /// Returns whether an escalated lock may reach from one key to another.

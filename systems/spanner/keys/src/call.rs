@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::{Page, Read, Span, Timestamp, Transaction, TransactionNumber, View, report};
+use crate::{Packed, Page, Read, Span, Timestamp, Transaction, TransactionNumber, View, report};
 
 /// A call to the map.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -110,6 +110,9 @@ pub enum Write {
     /// commit with [`Refusal::Fenced`], unless it reads a time before the commit. So a node can
     /// keep the schema in a cache, and no statement has to read it.
     Fence(Span),
+    /// Writes many keys. It has the effect of their single writes. It stays packed if it follows
+    /// all clears and all packed writes of smaller keys, and no other write lies among its keys.
+    Packed(Packed),
 }
 
 /// The answer to a call that has succeeded.

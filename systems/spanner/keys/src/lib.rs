@@ -10,6 +10,7 @@ extern crate alloc;
 
 mod call;
 pub mod feed;
+mod packed;
 pub mod report;
 
 use alloc::vec::Vec;
@@ -19,6 +20,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 pub use call::{Part, Refusal, Request, Response, Write};
+pub use packed::{KeyWrite, Packed, Packer, Summary, Unpacked};
 
 /// Microseconds since 1970, on the clock of TrueTime.
 #[derive(

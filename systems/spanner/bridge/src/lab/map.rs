@@ -238,6 +238,7 @@ impl ModelMap {
         known: Timestamp,
         writes: &[Write],
     ) -> Result<Response, Stop> {
+        let writes = &Write::unpack_all(writes.to_vec());
         let spans = Vec::from_iter(writes.iter().map(span_of));
         self.lock(now, call, transaction, &spans, Lock::Exclusive)?;
         self.floor.0 += 1;

@@ -87,6 +87,7 @@ impl Versions {
                     keys.for_each(|(_, values)| values.push((time, None)));
                 }
                 Write::Fence(span) => self.fences.push((span.clone(), time)),
+                Write::Packed(_) => unreachable!("The map unpacks it."),
             }
         }
         Ok(())
@@ -111,6 +112,7 @@ pub fn span_of(write: &Write) -> Span {
     match write {
         Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) => single(key),
         Write::Clear(span) | Write::Fence(span) => span.clone(),
+        Write::Packed(_) => unreachable!("The map unpacks it."),
     }
 }
 

@@ -10,10 +10,11 @@
 //! only one part, and the piece with the anchor. Once the commit is large, the ranges *stage* its
 //! further pieces, so that those can move to files.
 //!
-//! A piece has at most 256 KiB and lies in one range, so no step of a node takes long. The anchor's
-//! piece carries the greatest prepare timestamp, and its entry is also the decision. The
-//! coordinator logs an abort before it refuses a commit, because another copy of the request may
-//! still arrive. The gateway answers `Unknown` only after 15 s without any answer.
+//! A piece has at most 256 KiB and lies in one range, so no step of a node takes long. One with
+//! many keys is packed; see `range/changes.rs`. The anchor's piece carries the greatest prepare
+//! timestamp, and its entry is also the decision. The coordinator logs an abort before it refuses a
+//! commit, because another copy of the request may still arrive. The gateway answers `Unknown` only
+//! after 15 s without any answer.
 //!
 //! A gateway that is a quorum together with the coordinator's leader finds the decision in its own
 //! replica, a round trip before the answer. So a client can know of a commit that the leader has
@@ -36,7 +37,8 @@ use crate::interface::Parent;
 use crate::message::{Answer, Claim, Piece, RangeRequest, Step};
 use crate::mutant::Mutant;
 use crate::names::{CommitId, Contender, RangeId};
-use crate::operation::{Operation, Portion};
+use crate::operation::Operation;
+use crate::portion::Portion;
 use crate::range::{Settled, Writes};
 use crate::routes::Route;
 use crate::settings::Settings;
@@ -204,7 +206,7 @@ impl Gateway {
             self.commits.remove(&commit.id.sequence);
             return Err(refusal);
         }
-        commit.todo.push(Portion::new(core::mem::take(&mut operation.writes), Vec::new()));
+        commit.todo.push(core::mem::take(&mut operation.writes));
         commit.is_partial = is_partial(&operation.request);
         // §4.1.2, Start.
         commit.least = commit.least.max(now);
@@ -222,7 +224,7 @@ impl Gateway {
         let mut size = Size { weight: 0, bytes: 0, has_removals: false, fullest: cx.fullest };
         size.add(operation, cx)?;
         let is_partial = is_partial(&operation.request);
-        if is_partial && operation.writes.is_empty() {
+        if is_partial && !operation.writes.has_writes() {
             return Err(Refusal::Aborted("The first part of the commit has no write.".into()));
         }
         let open = self.transactions.get_mut(&transaction.number);
@@ -230,14 +232,14 @@ impl Gateway {
         // A coordinator releases its locks first, and the last lock is often the most wanted one.
         // With fences it is the first key, the catalog's, whose readers a prepare would block.
         // A prepare would also block the readers of the feed.
-        let latest = match operation.writes.changes.last() {
+        let latest = match operation.writes.last_key() {
             _ if !operation.writes.fences.is_empty() => None,
-            Some(last) if last.key.starts_with(feed::PREFIX) => Some(last.key.clone()),
+            Some(last) if last.starts_with(feed::PREFIX) => Some(last.clone()),
             _ => claims.last().map(|claim| claim.span.start.clone()),
         };
-        let has_writes = !operation.writes.is_empty();
+        let has_writes = operation.writes.has_writes();
         let rounds = Rounds::of(&operation.writes, is_partial, cx.local);
-        let portion = Portion::new(core::mem::take(&mut operation.writes), claims);
+        let portion = Portion { claims, ..core::mem::take(&mut operation.writes) };
         self.last_sequence += 1;
         self.commits.insert(self.last_sequence, cx.local.now);
         Ok(Commit {
@@ -295,7 +297,7 @@ impl Gateway {
                 continue;
             };
             let route = self.route(local.routes.find(start))?;
-            let piece = portion.cut(&route.span, limit)?;
+            let piece = portion.cut(&route.span, limit, local.packed_from())?;
             match &commit.anchor {
                 // The span of a later part's piece can cover the anchor too.
                 Some(anchor) if piece.0.contains(anchor) && commit.last.is_none() => {
@@ -303,7 +305,7 @@ impl Gateway {
                 }
                 anchor => {
                     let is_staged = local.may_stage
-                        && commit.size.weight > local.settings.unstaged_bytes()
+                        && commit.size.weight > local.unstaged_bytes()
                         && !piece.1.changes.is_empty();
                     let step = if is_staged { Step::Stage } else { Step::Prepare };
                     let step = anchor.clone().map_or(Step::Validate, step);
@@ -383,8 +385,7 @@ impl Size {
         let (writes, settings) = (&operation.writes, &cx.local.settings);
         self.weight += writes.weight() as u64;
         self.bytes += operation.bytes;
-        self.has_removals |=
-            !writes.clears.is_empty() || writes.changes.iter().any(|it| it.value.is_none());
+        self.has_removals |= writes.has_removals();
         let Size { weight, bytes, has_removals, fullest } = *self;
         let limit = settings.max_transaction_bytes;
         let (limit, remedy) = match cx.local.may_stage || limit <= MAX_UNSTAGED_LIMIT {

@@ -21,7 +21,7 @@ use super::{Context, Ending, Gateway, Requests};
 use crate::interface::Parent;
 use crate::local::Local;
 use crate::message::{Claim, Message, RangeRequest, Step};
-use crate::operation::Portion;
+use crate::portion::Portion;
 use crate::range::{Vote, Writes};
 use crate::routes::Route;
 use crate::spans::{Keys, between};
@@ -42,13 +42,13 @@ type Routed<'a> = (&'a Route, (Span, Writes, Vec<Claim>));
 impl Rounds {
     /// Returns the rounds of a commit that begins with these writes. The ranges of a fence or of
     /// the feed should coordinate without a prepare, which would block all their readers.
-    pub fn of(writes: &Writes, is_partial: bool, local: &Local) -> Rounds {
+    pub fn of(writes: &Portion, is_partial: bool, local: &Local) -> Rounds {
         let settings = &local.settings;
         let weight = writes.weight();
         let is_small = weight <= MAX_FULL_PIECES * settings.groups.part_bytes
-            && weight as u64 <= settings.unstaged_bytes();
+            && weight as u64 <= local.unstaged_bytes();
         let is_plain = writes.fences.is_empty()
-            && writes.changes.last().is_some_and(|last| !last.key.starts_with(feed::PREFIX));
+            && writes.last_key().is_some_and(|last| !last.starts_with(feed::PREFIX));
         if local.may_use_format_6 && !is_partial && is_small && is_plain {
             Rounds::Undecided
         } else {
@@ -112,7 +112,8 @@ fn cut_by_ranges<'a>(portion: &mut Portion, local: &'a Local) -> Vec<Routed<'a>>
     while pieces.len() < settings.batches.pieces.min(settings.batches.named_pieces)
         && let Some(route) = portion.start().and_then(|start| local.routes.find(start))
         && pieces.iter().all(|(earlier, _)| earlier.range != route.range)
-        && let Some(piece) = portion.cut(&route.span, settings.groups.part_bytes)
+        && let Some(piece) =
+            portion.cut(&route.span, settings.groups.part_bytes, local.packed_from())
     {
         pieces.push((route, piece));
     }

@@ -293,7 +293,7 @@ impl Server {
         let job = &self.drive.jobs[&number].job;
         let mut odds = self.deployment.slow_jobs;
         let leaders = self.node.iter().flat_map(|node| node.leaders.values());
-        let checked = leaders.flat_map(Leader::checked_inserts).find_map(|key| decode::<Key>(key));
+        let checked = leaders.flat_map(Leader::checked_inserts).find_map(|key| decode::<Key>(&key));
         let checked = if matches!(job, Job::Fetch(_)) { checked } else { None };
         if checked.is_some() || matches!(job, Job::Read(FileRead::Staged(_))) {
             // Few runs have any of these.

@@ -171,8 +171,9 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
         for (commit, prepared) in &range.prepared {
             let is_safe = leader.locks.owners.get(&prepared.owner.id).is_some_and(|owner| {
                 let staged = range.staged.get(commit).map(|it| drive.staged_changes(it));
-                let in_memory = prepared.pieces.iter().flat_map(|piece| &piece.changes);
-                let mut changes = in_memory.chain(staged.iter().flatten());
+                let in_memory =
+                    prepared.pieces.iter().flat_map(|it| it.changes.list().into_owned());
+                let mut changes = in_memory.chain(staged.into_iter().flatten());
                 owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
                     && changes.all(|it| holds(leader, prepared.owner.id, &it.key, Lock::Exclusive))
             });
@@ -189,12 +190,12 @@ fn checked_inserts_hold(servers: &[&Server]) -> Result<(), String> {
     for server in servers {
         for (id, _, leader, range) in leaders(core::slice::from_ref(server)) {
             let mut keys = leader.checked_inserts().filter(|key| range.span().contains(key));
-            let has_value = |key: &&Bytes| {
+            let has_value = |key: &Bytes| {
                 let state = leader.with_released(range, |it| it.has_key(key));
                 server.drive.written_at(&state, key).is_some()
             };
             if let Some(key) = keys.find(has_value) {
-                return Err(format!("{id} would insert {}, which has a value.", Key(key)));
+                return Err(format!("{id} would insert {}, which has a value.", Key(&key)));
             }
         }
     }

@@ -249,6 +249,7 @@ impl Exhibit for Server {
             ("drops-removals", 400),
             ("removes-files-early", 5),
             ("removes-sent-files", 150),
+            ("checks-first-insert", 100),
             ("presumes-abort", 150),
             ("allows-late-vote", 150),
         ],

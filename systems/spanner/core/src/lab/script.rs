@@ -7,7 +7,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use model::Random;
 use serde::{Deserialize, Serialize};
-use spanner_keys::{Filters, Lock, Span, Timestamp, Write};
+use spanner_keys::{Filters, Lock, Packed, Span, Timestamp, Write};
 
 /// The number of a request. A transaction writes its own number, so a value names its writer.
 pub type Id = u64;
@@ -339,6 +339,24 @@ impl Change {
             Change::Put(key) | Change::Insert(key) | Change::Delete(key) => Some(*key),
             Change::Clear(_) | Change::Fence(_) => None,
         }
+    }
+
+    /// Returns the writes of the transaction with this number. Every other one packs those of
+    /// ascending keys, in blocks of two to five.
+    pub(super) fn writes(changes: &[Change], id: Id) -> Vec<Write> {
+        let is_packing = id.is_multiple_of(2);
+        let ascends = |one: &Change, next: &Change| one.key().is_some() && one.key() < next.key();
+        let runs = changes.chunk_by(|one, next| is_packing && ascends(one, next));
+        let blocks = runs.flat_map(|run| run.chunks(2 + (id / 2 % 4) as usize));
+        let write = |block: &[Change]| {
+            let mut writes = Vec::from_iter(block.iter().map(|change| change.write(id)));
+            if writes.len() == 1 {
+                return writes.remove(0);
+            }
+            let packed = Packed::of(writes.iter().filter_map(Write::of_key));
+            Write::Packed(packed.expect("Each change of a block has a key."))
+        };
+        blocks.map(write).collect()
     }
 
     /// Returns the write of the transaction with this number.

@@ -10,7 +10,7 @@ use spanner_keys::{
 
 use super::feeds::Feed;
 use super::script::{
-    Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
+    Change, Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
 };
 
 /// The bit in the number of a transaction that unlocks or downgrades.
@@ -142,7 +142,7 @@ impl Session {
 
     fn commit(&self, transaction: Transaction) -> Request {
         let (parts, known) = (self.script.parts(), self.known);
-        let writes = parts[self.parts].iter().map(|it| it.write(self.id)).collect();
+        let writes = Change::writes(parts[self.parts], self.id);
         let part = match self.parts {
             _ if parts.len() == 1 => return Request::Commit { transaction, known, writes },
             0 => Part::First,

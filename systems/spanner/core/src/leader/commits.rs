@@ -2,8 +2,9 @@
 
 use alloc::vec::Vec;
 
-use lsm::tree::{Fetch, Reader};
-use spanner_keys::{Lock, Refusal, Span, Timestamp};
+use bytes::Bytes;
+use lsm::tree::{Fetch, Pins, Reader};
+use spanner_keys::{Lock, Refusal, Span, Summary, Timestamp};
 
 use super::locks::{NO_CALL, Promise};
 use super::{Context, Leader, Parked, Phase, Progress, refuse};
@@ -11,7 +12,7 @@ use crate::interface::Parent;
 use crate::message::{Answer, Piece, RangeRequest, Step};
 use crate::mutant::Mutant;
 use crate::names::{CommitId, TransactionId};
-use crate::range::{Change, Preparation, Range, RangeCommand, Target};
+use crate::range::{Change, Changes, Preparation, Range, RangeCommand, Target, Writes};
 use crate::spans::{ITEM_BYTES, Keys, between};
 
 pub const LOST_LOCK: &str = "The transaction has lost a lock to an older one, or with a leader.";
@@ -53,9 +54,7 @@ impl Leader {
         if !targets.iter().all(|target| self.make_way(locker, target, parked, cx)) {
             return Progress::Wait;
         }
-        let range = self.with_released(cx.range, |released| {
-            piece.writes.changes.iter().any(|it| it.is_insert && released.has_key(&it.key))
-        });
+        let range = self.with_released(cx.range, |released| inserts_any(piece, released));
         let refusal = match refusal(piece, &range, parked, cx) {
             Ok(refusal) => refusal,
             Err(fetches) => match self.await_blocks(fetches, &mut parked.needs, cx) {
@@ -123,14 +122,15 @@ impl Leader {
     pub(super) fn review_checked_inserts(&mut self, command: &RangeCommand) {
         for parked in self.parked.iter_mut().filter(|it| it.checked > 0) {
             let RangeRequest::Piece(piece) = &parked.request else { continue };
-            let checked = &piece.writes.changes[..parked.checked];
-            let is_checked =
-                |change: &Change| checked.binary_search_by(|it| it.key.cmp(&change.key)).is_ok();
+            let has_checked_key = |writes: &Writes| {
+                piece.writes.changes.hull().is_some_and(|hull| writes.changes.touches(&hull))
+                    && shares_key(&piece.writes.changes.list()[..parked.checked], &writes.changes)
+            };
             let is_outdated = match command {
                 RangeCommand::Prepare(Preparation { writes, .. })
                 | RangeCommand::Stage(Preparation { writes, .. })
                 | RangeCommand::Vote(Preparation { writes, .. }, _)
-                | RangeCommand::Commit { writes, .. } => writes.changes.iter().any(is_checked),
+                | RangeCommand::Commit { writes, .. } => has_checked_key(writes),
                 RangeCommand::Absorb(_) => true,
                 _ => false,
             };
@@ -142,14 +142,14 @@ impl Leader {
 
     /// Returns the keys that waiting pieces insert, and will not check again.
     #[cfg(feature = "lab")]
-    pub(crate) fn checked_inserts(&self) -> impl Iterator<Item = &bytes::Bytes> {
+    pub(crate) fn checked_inserts(&self) -> impl Iterator<Item = Bytes> {
         let checked = self.parked.iter().flat_map(|parked| match &parked.request {
             RangeRequest::Piece(piece) if parked.memo.is_none() => {
-                &piece.writes.changes[..parked.checked]
+                piece.writes.changes.list()[..parked.checked].to_vec()
             }
-            _ => &[],
+            _ => Vec::new(),
         });
-        checked.filter(|change| change.is_insert).map(|change| &change.key)
+        checked.filter(|change| change.is_insert).map(|change| change.key)
     }
 
     /// Ends a transaction without writes. It takes effect at the start of its commit call: it had
@@ -169,25 +169,34 @@ impl Leader {
         let writes = &piece.writes;
         let settings = &cx.local.settings;
         let spans = writes.clears.iter().chain(&writes.fences).cloned().map(Target::Span);
-        let weight: usize = writes.changes.iter().map(|it| ITEM_BYTES + it.key.len()).sum();
+        let weight = ITEM_BYTES * writes.changes.len() + writes.changes.key_bytes();
         let held = self.locks.owners.get(&piece.owner.id).map_or(0, |owner| owner.weight);
         // The locks of a large commit must stay small in each of its many ranges.
         let is_heavy = held + weight > settings.lock_bytes || matches!(piece.step, Step::Stage(_));
         let mut targets = Vec::from_iter(spans);
-        for run in writes.changes.chunk_by(|a, b| settings.may_share_lock(&a.key, &b.key)) {
-            let owner = piece.owner.id;
-            if let [first, .., last] = run
-                && is_heavy
-            {
-                let span = Target::Span(between(&first.key, &last.key));
-                let wide = self.locks.escalate(owner, span, Lock::Exclusive, settings);
-                // A patient transaction must not wait for keys that it does not write.
-                if !owner.is_patient() || !self.locks.is_contested(owner, &wide, Lock::Exclusive) {
-                    targets.push(wide);
-                    continue;
-                }
+        let owner = piece.owner.id;
+        let lock_between = |first: &Bytes, last: &Bytes| {
+            if !is_heavy || first == last || !settings.may_share_lock(first, last) {
+                return None;
             }
-            targets.extend(run.iter().map(|it| Target::Key(it.key.clone())));
+            let span = Target::Span(between(first, last));
+            let wide = self.locks.escalate(owner, span, Lock::Exclusive, settings);
+            // A patient transaction must not wait for keys that it does not write.
+            let must_be_exact =
+                owner.is_patient() && self.locks.is_contested(owner, &wide, Lock::Exclusive);
+            if must_be_exact { None } else { Some(wide) }
+        };
+        if let Some([first, last]) = writes.changes.ends()
+            && let Some(wide) = lock_between(first, last)
+        {
+            targets.push(wide);
+            return targets;
+        }
+        for run in writes.changes.keys().chunk_by(|a, b| settings.may_share_lock(a, b)) {
+            match lock_between(&run[0], &run[run.len() - 1]) {
+                Some(wide) => targets.push(wide),
+                None => targets.extend(run.iter().cloned().map(Target::Key)),
+            }
         }
         targets
     }
@@ -271,9 +280,13 @@ fn refusal(
     if let Some(at) = range.fence(piece.known, Timestamp(u64::MAX), is_touched) {
         return Ok(Some((Refusal::Fenced(at), at)));
     }
+    if !may_find_values(piece, range, cx) {
+        return Ok(None);
+    }
     let mut reader = Reader::new(cx.engine.cache(), &parked.needs.pins);
     let mut first_miss = None;
-    let unchecked = piece.writes.changes.iter().enumerate().skip(parked.checked);
+    let changes = piece.writes.changes.list();
+    let unchecked = changes.iter().enumerate().skip(parked.checked);
     for (place, insert) in unchecked.filter(|(_, change)| change.is_insert) {
         match range.written_at(&insert.key, &mut reader) {
             Ok(Some(at)) if first_miss.is_none() => {
@@ -294,4 +307,29 @@ fn refusal(
     }
     parked.checked = first_miss;
     Err(fetches)
+}
+
+/// Returns false if no insert of a piece can find a value. A block needs only one search for that,
+/// if the range has nothing among its keys.
+fn may_find_values(piece: &Piece, range: &Range, cx: &Context<'_, impl Parent>) -> bool {
+    let Changes::Packed(block) = &piece.writes.changes else { return true };
+    let Summary { first, last, has_inserts, .. } = block.summary();
+    let last = if cx.is_mutant(Mutant::ChecksFirstInsert) { first } else { last };
+    let no_pins = Pins::new();
+    let mut reader = Reader::new(cx.engine.cache(), &no_pins);
+    *has_inserts && range.has_versions([first, last], &mut reader) != Ok(false)
+}
+
+/// Returns whether a piece inserts a key that some writes set or remove.
+fn inserts_any(piece: &Piece, writes: &Writes) -> bool {
+    let own = &piece.writes.changes;
+    if !own.has_inserts() || !writes.changes.hull().is_some_and(|hull| own.touches(&hull)) {
+        return false;
+    }
+    shares_key(own.list().iter().filter(|it| it.is_insert), &writes.changes)
+}
+
+fn shares_key<'a>(some: impl IntoIterator<Item = &'a Change>, others: &Changes) -> bool {
+    let others = others.list();
+    some.into_iter().any(|change| others.binary_search_by(|it| it.key.cmp(&change.key)).is_ok())
 }

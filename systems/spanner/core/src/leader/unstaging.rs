@@ -11,8 +11,9 @@ use spanner_keys::Timestamp;
 
 use super::{Context, Leader, Phase};
 use crate::interface::Parent;
+use crate::local::Local;
 use crate::names::CommitId;
-use crate::range::{RangeCommand, Slice, Writes};
+use crate::range::{Changes, RangeCommand, Slice, Writes};
 use crate::settings::Ticks;
 use crate::work::{FileRead, StagedRead};
 
@@ -58,7 +59,7 @@ impl Leader {
         };
         let limit = cx.local.settings.groups.part_bytes;
         if let Some(slice) = staged.read_from_memory(limit) {
-            return self.propose_slice(commit, at, slice);
+            return self.propose_slice((commit, at), slice, cx.local);
         }
         self.unstaging.step = Step::Reading(number);
         cx.engine.read(FileRead::Staged(Box::new(StagedRead {
@@ -88,7 +89,7 @@ impl Leader {
         };
         // After a split, the slice may have keys of the other half.
         if self.phase == Phase::Serving && cx.range.head.generation == read.generation {
-            self.propose_slice(read.commit, self.unstaging.due[&read.commit], slice);
+            self.propose_slice((read.commit, self.unstaging.due[&read.commit]), slice, cx.local);
         }
     }
 
@@ -105,8 +106,10 @@ impl Leader {
         }
     }
 
-    fn propose_slice(&mut self, commit: CommitId, at: Timestamp, Slice { changes, rest }: Slice) {
+    fn propose_slice(&mut self, (commit, at): (CommitId, Timestamp), slice: Slice, local: &Local) {
         self.unstaging.step = Step::Proposed;
+        let Slice { changes, rest } = slice;
+        let changes = Changes::new(changes, local.packed_from());
         let writes = Arc::new(Writes { changes, ..Writes::default() });
         self.propose(RangeCommand::Unstage { commit, at, writes, rest });
     }

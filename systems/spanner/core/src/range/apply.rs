@@ -8,7 +8,6 @@ use bytes::Bytes;
 use groups::Machine;
 use spanner_keys::{Span, Timestamp};
 
-use super::versions;
 use super::{Mark, Preparation, Prepared, Range, RangeCommand, RangePart, Writes};
 use crate::mutant::Mutant;
 use crate::names::{CommitId, RangeId, TransactionId};
@@ -40,7 +39,7 @@ impl Machine for Range {
             RangeCommand::Stage(piece) => {
                 let Writes { changes, clears, fences } = &*piece.writes;
                 let marks =
-                    Writes { changes: Vec::new(), clears: clears.clone(), fences: fences.clone() };
+                    Writes { clears: clears.clone(), fences: fences.clone(), ..Writes::default() };
                 if self.prepare(piece, Arc::new(marks), *mutant) {
                     self.stage(piece.commit, changes);
                 }
@@ -207,10 +206,9 @@ impl Range {
     }
 
     pub(crate) fn write(&mut self, writes: &Writes, at: Timestamp) {
-        let mut ends = writes.changes.first().into_iter().chain(writes.changes.last());
-        assert!(ends.all(|it| self.head.span.contains(&it.key)), "A range writes only its keys.");
+        assert!(writes.changes.lies_within(&self.head.span), "A range writes only its keys.");
         assert!(!self.head.is_frozen, "A write after the freeze would miss the merge.");
-        versions::write(self.versions.memtable_mut(), &writes.changes, at);
+        writes.changes.write(self.versions.memtable_mut(), at);
         let head = &mut self.head;
         writes.clears.iter().for_each(|span| mark(&mut head.clears, span, at));
         writes.fences.iter().for_each(|span| mark(&mut head.fences, span, at));

@@ -8,25 +8,16 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
-use super::{Holding, RangePart, Settled, Target, Vote, weight_of_locks};
+use super::{Changes, Holding, RangePart, Settled, Target, Vote, weight_of_locks};
 use crate::names::{CommitId, Contender, RangeId, TransactionId};
-use crate::spans::{ITEM_BYTES, Key, Keys, between, widen};
+use crate::spans::{ITEM_BYTES, Key, Keys, widen};
 
 /// Writes in the order of their keys, each key once. They take effect after the clears.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Writes {
-    pub changes: Vec<Change>,
+    pub changes: Changes,
     pub clears: Vec<Span>,
     pub fences: Vec<Span>,
-}
-
-/// The new value of a key, or its removal.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub struct Change {
-    pub key: Bytes,
-    pub value: Option<Bytes>,
-    /// Whether the commit fails if the key has a value.
-    pub is_insert: bool,
 }
 
 /// An entry of a range's log. The leader has checked its keys and locks, and proposes no command
@@ -87,36 +78,27 @@ pub struct Preparation {
     pub writes: Arc<Writes>,
 }
 
-impl Change {
-    pub fn weight(&self) -> usize {
-        const OVERHEAD: usize = 16;
-        OVERHEAD + self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
-    }
-}
-
 impl Writes {
     pub fn weight(&self) -> usize {
         let spans = self.clears.iter().chain(&self.fences).map(Keys::weight);
-        self.changes.iter().map(Change::weight).chain(spans).sum()
+        self.changes.weight() + spans.sum::<usize>()
     }
 
     /// Returns a span that covers all writes, if there are any.
     pub fn hull(&self) -> Option<Span> {
-        let ends = self.changes.first().zip(self.changes.last());
-        let mut hull = ends.map(|(first, last)| between(&first.key, &last.key));
+        let mut hull = self.changes.hull();
         self.clears.iter().chain(&self.fences).for_each(|span| widen(&mut hull, span));
         hull
     }
 
     /// Returns whether they set or remove this very key.
     pub fn has_key(&self, key: &[u8]) -> bool {
-        self.changes.binary_search_by(|change| change.key[..].cmp(key)).is_ok()
+        self.changes.has_key(key)
     }
 
     /// Returns whether they write, clear or fence a key of a span.
     pub fn touches(&self, span: &Span) -> bool {
-        let first = self.changes.partition_point(|change| change.key < span.start);
-        self.changes.get(first).is_some_and(|change| span.contains(&change.key))
+        self.changes.touches(span)
             || self.clears.iter().chain(&self.fences).any(|own| own.overlaps(span))
     }
 

@@ -13,7 +13,7 @@ use lsm::tree::{FileId, Flush, Flushed, Position, Tree};
 use spanner_keys::Timestamp;
 
 use super::versions::{self, LATEST, Portion, Version, bounds_of, keep_all, position, revision_of};
-use super::{Change, Range, Writes};
+use super::{Change, Changes, Range, Writes};
 use crate::names::CommitId;
 use crate::settings::Settings;
 
@@ -121,7 +121,7 @@ impl Rewriter {
         let had_files = range.has_staged_files(commit);
         for version in self.versions(staged.tree, staged.start) {
             let Version { key, value, .. } = version?;
-            let changes = Vec::from([Change { key, value, is_insert: false }]);
+            let changes = Changes::Listed(Vec::from([Change { key, value, is_insert: false }]));
             range.write(&Writes { changes, ..Writes::default() }, at);
             self.flush_above(self.memtable_bytes, range);
         }

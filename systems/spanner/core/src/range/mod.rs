@@ -1,6 +1,7 @@
 //! The replicated state of a range: versions of its keys, prepared transactions and outcomes.
 
 mod apply;
+mod changes;
 mod command;
 mod evidence;
 mod feed;
@@ -24,7 +25,8 @@ use lsm::tree::{FileId, Tree};
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Span, Timestamp};
 
-pub use command::{Change, Preparation, RangeCommand, Verdict, Writes};
+pub use changes::{Change, Changes};
+pub use command::{Preparation, RangeCommand, Verdict, Writes};
 pub use evidence::{Logs, Trace, traces};
 pub use layers::TreeId;
 pub use loader::{Loader, Rewriter, file_of, write_file};

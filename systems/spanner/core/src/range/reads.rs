@@ -163,6 +163,25 @@ impl Range {
         Ok(entry.filter(|it| self.visible_value(it, latest).is_some()).as_ref().map(time_of))
     }
 
+    /// Returns whether it has any version from one key to another, even a removal.
+    pub(crate) fn has_versions<'a>(
+        &'a self,
+        [first, last]: [&[u8]; 2],
+        reader: &mut Reader<'a>,
+    ) -> Result<bool, Missing> {
+        let mut is_found = false;
+        self.versions.visit_versions(
+            position(first, Timestamp(u64::MAX)),
+            None,
+            reader,
+            |next| {
+                is_found = next.key() <= last;
+                ControlFlow::Break(())
+            },
+        )?;
+        Ok(is_found)
+    }
+
     /// Returns the latest fence after `known` and up to `at` whose span passes a test.
     pub(crate) fn fence(
         &self,

@@ -17,11 +17,11 @@ impl Range {
         let (_, largest) = self.trees().max_by_key(|(_, tree)| tree.size())?;
         let middle = if self.prepared_bytes > largest.size() {
             let pieces = self.prepared.values().flat_map(|prepared| &prepared.pieces);
-            let mut keys = Vec::from_iter(
-                pieces.filter_map(|it| Some(&it.changes.get(it.changes.len() / 2)?.key)),
-            );
-            keys.sort_unstable();
-            keys.get(keys.len() / 2).map(|key| Bytes::copy_from_slice(key))
+            let mut pieces =
+                Vec::from_iter(pieces.map(|it| &it.changes).filter(|it| !it.is_empty()));
+            pieces.sort_by_key(|changes| changes.ends());
+            let changes = pieces.get(pieces.len() / 2)?.list();
+            Some(Bytes::copy_from_slice(&changes[changes.len() / 2].key))
         } else {
             largest.middle()
         };
@@ -98,12 +98,10 @@ impl Range {
 }
 
 fn restricted(writes: &Arc<Writes>, span: &Span) -> Arc<Writes> {
-    let from = writes.changes.partition_point(|change| change.key < span.start);
-    let count = writes.changes[from..].partition_point(|change| span.ends_after(&change.key));
-    if count == writes.changes.len() && writes.clears.is_empty() && writes.fences.is_empty() {
+    if writes.changes.lies_within(span) && writes.clears.is_empty() && writes.fences.is_empty() {
         return writes.clone();
     }
-    let changes = writes.changes[from..from + count].to_vec();
+    let changes = writes.changes.restricted(span);
     Arc::new(Writes {
         changes,
         clears: clip(&writes.clears, span),

@@ -4,9 +4,10 @@
 //! decision the leader reads the tree, and logs its writes again with their timestamp; see
 //! `leader/unstaging.rs`.
 //!
-//! A replica stages what a commit has beyond 1/64 of `--data-memory-bytes`, under locks on spans. A
-//! node applies four pieces at a time. If no replica can read the staged writes of a commit, their
-//! rows stay locked, and only a backup helps.
+//! A replica stages what a commit has beyond 1/16 of `--data-memory-bytes`, or beyond 1/64 while
+//! its pieces cannot be packed. It does so under locks on spans. A node applies four pieces at a
+//! time. If no replica can read the staged writes of a commit, their rows stay locked, and only a
+//! backup helps.
 //!
 //! A takeover and `backup --data` apply the decided writes from file to file, or in memory if the
 //! disk is full. They keep only the distinct integers of the rows of the last moments, to advance
@@ -21,8 +22,8 @@ use lsm::table::Cache;
 use lsm::tree::{Bounds, FileId, Pins, Position, Reader, Stream, Tree, Unreadable};
 use spanner_keys::{Span, Timestamp};
 
-use super::versions::{self, Entry, Version, bounds_of, position};
-use super::{Change, Range, Writes};
+use super::versions::{Entry, Version, bounds_of, position};
+use super::{Change, Changes, Range, Writes};
 use crate::names::CommitId;
 
 /// The time of all staged versions. It is after the horizon 0, with which their flushes keep all.
@@ -78,11 +79,9 @@ impl Staged {
     }
 
     /// Skips some applied writes. They leave its size too, or the range would count them twice.
-    fn advance(&mut self, applied: &[Change], rest: &Bytes) {
+    fn advance(&mut self, rest: &Bytes) {
         self.start = rest.clone();
-        for change in applied {
-            self.tree.memtable_mut().remove(position(&change.key, STAGED_AT));
-        }
+        self.tree.memtable_mut().remove_before(position(rest, STAGED_AT));
         self.tree.cut_files(&[Bounds::new(rest.clone(), None)]);
     }
 }
@@ -112,9 +111,9 @@ impl Range {
     }
 
     /// Adds changes to a prepared transaction. They may arrive twice.
-    pub(super) fn stage(&mut self, commit: CommitId, changes: &[Change]) {
+    pub(super) fn stage(&mut self, commit: CommitId, changes: &Changes) {
         let staged = self.staged.entry(commit).or_default();
-        versions::write(staged.tree.memtable_mut(), changes, STAGED_AT);
+        changes.write(staged.tree.memtable_mut(), STAGED_AT);
     }
 
     /// Applies the next staged writes of a commit.
@@ -129,7 +128,7 @@ impl Range {
         match rest {
             Some(rest) => {
                 let mut files = Vec::from_iter(staged.file_ids());
-                staged.advance(&writes.changes, rest);
+                staged.advance(rest);
                 files.retain(|file| staged.file_ids().all(|kept| kept != *file));
                 self.dropped_files.append(&mut files);
             }

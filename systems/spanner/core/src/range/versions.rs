@@ -11,7 +11,7 @@ use lsm::tree::{Bounds, Memtable, Position, Retention, Stream, Tree, Unreadable}
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Span, Timestamp};
 
-use super::{Change, Mark};
+use super::Mark;
 use crate::spans::Keys;
 
 /// A version in a message or a record.
@@ -83,11 +83,6 @@ impl Portion {
 /// Returns the rule of a flush that drops no version.
 pub fn keep_all() -> Retention {
     Retention::new(0, iter::empty())
-}
-
-/// Adds the changes of a commit. A version of the same key and time is replaced.
-pub fn write(memtable: &mut Memtable, changes: &[Change], at: Timestamp) {
-    memtable.add(changes.iter().map(|it| (position(&it.key, at), it.value.as_deref())));
 }
 
 pub fn import(memtable: &mut Memtable, versions: &[Version]) {

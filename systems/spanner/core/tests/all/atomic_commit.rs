@@ -255,7 +255,8 @@ impl State {
             let (part, rest) = range.part(&from, usize::MAX);
             match part {
                 Part::Prepared(_, prepared) | Part::Voted(_, prepared, _) => {
-                    let changes = prepared.pieces.iter().flat_map(|piece| &piece.changes);
+                    let changes =
+                        prepared.pieces.iter().flat_map(|it| it.changes.list().into_owned());
                     state.prepared.extend(changes.map(|change| change.key.clone()));
                 }
                 Part::Versions(all) => {

@@ -13,6 +13,7 @@ mod imports;
 mod map;
 mod members;
 mod one_round;
+mod packed;
 mod parts;
 mod present;
 mod ranges;

@@ -41,6 +41,7 @@ fn execute(mut model: Model, writes: &[Write]) -> Option<Model> {
             Write::Delete(key) => _ = model.remove(&key),
             Write::Clear(span) => model.retain(|key, _| !has(&span, key)),
             Write::Fence(_) => {}
+            Write::Packed(_) => unreachable!("No such write is drawn."),
         }
     }
     Some(model)

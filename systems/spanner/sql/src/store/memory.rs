@@ -221,6 +221,7 @@ impl State {
                 ));
             }
         }
+        let writes = Write::unpack_all(writes);
         for write in &writes {
             if let Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) = write {
                 self.check_fences(&single(key), known, now)?;
@@ -243,6 +244,7 @@ impl State {
                         .for_each(|key| self.keys.entry(key).or_default().push((now, None)));
                 }
                 Write::Fence(span) => self.fences.push((span, now)),
+                Write::Packed(_) => unreachable!("It was unpacked."),
             }
         }
         Ok(Response::Committed(now))
