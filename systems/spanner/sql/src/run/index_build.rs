@@ -1,22 +1,23 @@
-//! Writes the entries of a new index in their order.
+//! Sorts the entries of a new index, and packs them.
 //!
-//! They also lie in that order in memory. The buffer, the commit and the log each pass all of them,
-//! and would otherwise miss the processor's cache at every entry.
+//! The buffer, the commit and the logs pass the packed blocks on, and never handle a single entry.
 
-use bytes::{Bytes, BytesMut};
+use spanner_keys::{KeyWrite, Packed, Packer};
 use spanner_values::{Result, Value};
 
 use super::SessionState;
 use super::backfill::MOST_BUFFERED_BYTES;
 use crate::INDEX_PREFIX_BYTES;
+use crate::catalog::index_prefix;
 use crate::logical::Rules;
-use crate::store::{Entry, PAGE_ROWS};
+use crate::store::{Entry, PAGE_ROWS, WRITE_BYTES};
 
 /// The entries that are sorted without a pause.
 const RUN_ENTRIES: usize = 64 * PAGE_ROWS;
 
-/// The size of the allocations that hold the sorted entries.
-const CHUNK_BYTES: usize = 64 << 10;
+/// The size at which a block ends, as the map counts it. With a further entry of two keys of 16 KiB
+/// it still fits into a piece of a commit, which has 256 KiB.
+const BLOCK_BYTES: usize = 220 << 10;
 
 /// The place of an entry among the unsorted bytes: its key, and then the key of its row.
 #[derive(Clone, Copy)]
@@ -51,15 +52,15 @@ impl Place {
         &bytes[self.start..][..self.key_bytes as usize]
     }
 
-    fn entry(self, bytes: &[u8]) -> &[u8] {
-        &bytes[self.start..][..(self.key_bytes + self.value_bytes) as usize]
+    fn row_key(self, bytes: &[u8]) -> &[u8] {
+        &bytes[self.start + self.key_bytes as usize..][..self.value_bytes as usize]
     }
 }
 
 impl SessionState {
-    /// Fills an empty index, and returns whether it has. It frees the rows first, so that the
-    /// entries reuse their memory. It leaves an index with duplicates or with deferred checks to
-    /// the caller, which goes row by row.
+    /// Fills an index that was just cleared, and returns whether it has. It frees the rows first,
+    /// so that the entries reuse their memory. It leaves an index with duplicates or with deferred
+    /// checks to the caller, which goes row by row.
     pub async fn write_sorted_index(
         &mut self,
         rules: &Rules,
@@ -84,20 +85,56 @@ impl SessionState {
             return Ok(false);
         }
         *rows = Vec::new();
-        let mut chunk = BytesMut::new();
-        for place in places {
-            let entry = place.entry(&bytes);
-            if chunk.capacity() < entry.len() {
-                chunk = BytesMut::with_capacity(CHUNK_BYTES.min(bytes.len()).max(entry.len()));
-            }
-            chunk.extend_from_slice(entry);
-            let key = chunk.split_to(place.key_bytes as usize).freeze();
-            let row_key: Bytes = chunk.split().freeze();
-            self.transaction.buffer.write(key, Some(row_key), false)?;
-            self.relieve_buffer().await?;
-            self.tick(1).await?;
-        }
+        let blocks = self.pack_entries(&bytes, &places).await?;
+        drop((bytes, places));
+        self.write_blocks(rules, position, blocks).await?;
         Ok(true)
+    }
+
+    async fn pack_entries(&mut self, bytes: &[u8], places: &[Place]) -> Result<Vec<Packed>> {
+        let mut blocks = Vec::new();
+        let mut packer = Packer::default();
+        let mut size = 0;
+        for places in places.chunks(self.transaction.page_rows()) {
+            for place in places {
+                let (key, row_key) = (place.key(bytes), place.row_key(bytes));
+                packer.push(KeyWrite { key, value: Some(row_key), is_insert: false });
+                size += WRITE_BYTES + key.len() + row_key.len();
+                if size >= BLOCK_BYTES {
+                    blocks.extend(packer.finish());
+                    size = 0;
+                }
+            }
+            self.tick(places.len()).await?;
+        }
+        blocks.extend(packer.finish());
+        Ok(blocks)
+    }
+
+    /// Gives the entries to the buffer. They stay packed unless it would soon move them to a file,
+    /// or they are so few that they should share a piece of the commit with the definition.
+    async fn write_blocks(
+        &mut self,
+        rules: &Rules,
+        position: usize,
+        blocks: Vec<Packed>,
+    ) -> Result<()> {
+        let buffer = &self.transaction.buffer;
+        let is_temporary = self.transaction.snapshot.catalog.is_temporary(&rules.table.properties);
+        let count: usize = blocks.iter().map(|block| block.summary().count).sum();
+        let are_many = count >= self.transaction.page_rows();
+        if are_many && !is_temporary && buffer.may_pack(&blocks, self.spill_limit()) {
+            let prefix = index_prefix(rules.table.oid, rules.indexes[position].number);
+            return self.transaction.buffer.write_packed(&prefix, blocks);
+        }
+        for block in blocks {
+            for (key, row_key) in block.unpack().into_shared(|key, row_key, _| (key, row_key)) {
+                self.transaction.buffer.write(key, row_key, false)?;
+                self.relieve_buffer().await?;
+                self.tick(1).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the entries in the order of their rows, unless they are too large.

@@ -5,6 +5,7 @@
 //! A cursor holds its command beyond the end of the statement that has begun it.
 //!
 //! When they take too much memory, all versions move to a [`Run`]. Later ones are in memory again.
+//! The entries of a new index are a [`PackedIndex`].
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,9 +14,10 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use spanner_keys::{Span, Write};
+use spanner_keys::{Packed, Span, Write};
 use spanner_values::{Error, Result, Value, error, fail};
 
+use super::packed_index::PackedIndex;
 use super::prefix_span;
 use super::row_file::RowFile;
 use super::runs::{Found, Run};
@@ -69,7 +71,12 @@ impl Budget {
 
     /// Returns whether it has passed half of its own limit, or three quarters of the node's.
     pub fn is_tight(&self) -> bool {
-        self.used > self.limit / 2 || self.node.load(Relaxed) > self.node_limit / 4 * 3
+        self.is_tight_with(0)
+    }
+
+    fn is_tight_with(&self, more: usize) -> bool {
+        self.used + more > self.limit / 2
+            || self.node.load(Relaxed) + more > self.node_limit / 4 * 3
     }
 
     pub fn release(&mut self, bytes: usize) {
@@ -166,7 +173,7 @@ pub struct Mark {
 
 /// A key after its first 16 bytes as numbers. Those decide most comparisons of a large load.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Key(u64, u64, Bytes);
+pub(super) struct Key(u64, u64, Bytes);
 
 impl From<Bytes> for Key {
     fn from(bytes: Bytes) -> Key {
@@ -179,6 +186,10 @@ impl From<Bytes> for Key {
 
 pub struct Buffer {
     pending: BTreeMap<Key, Pending>,
+    /// A buffer with runs has none.
+    packed: Vec<PackedIndex>,
+    /// A number after those of all writes that were packed. The undo log lacks them.
+    packed_end: u64,
     /// They are in the order of their writes, which all come before those in memory.
     pub(super) runs: Vec<Run>,
     pub(super) file: Option<Box<RowFile>>,
@@ -202,6 +213,8 @@ impl Buffer {
     pub fn new(budget: Budget) -> Buffer {
         Buffer {
             pending: BTreeMap::new(),
+            packed: Vec::new(),
+            packed_end: 0,
             runs: Vec::new(),
             file: None,
             writes: 0,
@@ -216,6 +229,7 @@ impl Buffer {
     }
 
     pub fn is_empty(&self) -> bool {
+        // The span of a packed index is cleared.
         self.pending.is_empty() && self.cleared.is_empty() && self.runs.is_empty()
     }
 
@@ -253,7 +267,9 @@ impl Buffer {
     /// Returns false if a span has no write. After true, the commit writes or clears at least an
     /// index that overlaps the span.
     pub fn may_have_writes_in(&self, span: &Span) -> bool {
-        self.range(span).next().is_some() || self.runs.iter().any(|it| it.may_have_writes_in(span))
+        self.packed.iter().any(|it| it.overlaps(span))
+            || self.range(span).next().is_some()
+            || self.runs.iter().any(|it| it.may_have_writes_in(span))
     }
 
     /// Returns the writes in a span in no order, given all that the runs have there.
@@ -265,7 +281,8 @@ impl Buffer {
         found.range(span).filter(|(key, _)| self.in_memory(key).is_none()).chain(self.range(span))
     }
 
-    /// Returns the first part of a span that has at most `limit` writes in memory.
+    /// Returns the first part of a span that has at most `limit` writes in memory. Without runs,
+    /// the span must lie within one index.
     pub(super) fn first_part(&self, mut span: Span, is_reversed: bool, limit: usize) -> Span {
         let mut pending = self.range(&span);
         if !is_reversed {
@@ -287,6 +304,7 @@ impl Buffer {
 
     /// Returns the versions in memory that a command or a rollback may need, in a run's order.
     pub(super) fn needed_versions(&self) -> Vec<(&Bytes, &Pending)> {
+        assert!(self.packed.is_empty(), "A spill unpacks first.");
         let undone = self.undo.iter().filter_map(|(key, old)| Some((key, old.as_ref()?)));
         let mut versions = Vec::with_capacity(self.pending.len());
         for (Key(.., key), pending) in self.pending.iter().chain(undone) {
@@ -317,15 +335,21 @@ impl Buffer {
     }
 
     fn in_memory(&self, key: &[u8]) -> Option<&Pending> {
+        let packed = self.packed.iter().find(|it| it.contains(key));
+        let writes = packed.map_or(&self.pending, PackedIndex::writes);
         // A load in the order of the keys needs no search.
-        self.pending.last_key_value().filter(|(last, _)| *key <= *last.2)?;
-        self.pending.get(&Bytes::copy_from_slice(key).into())?.seen_by(self.view)
+        writes.last_key_value().filter(|(last, _)| *key <= *last.2)?;
+        writes.get(&Bytes::copy_from_slice(key).into())?.seen_by(self.view)
     }
 
+    /// Returns the writes in memory within a span. Those of each index are in order.
     fn range(&self, span: &Span) -> impl DoubleEndedIterator<Item = (&Bytes, &Pending)> + use<'_> {
         let end = span.end.as_ref().map(|end| Key::from(end.max(&span.start).clone()));
         let start = Bound::Included(Key::from(span.start.clone()));
-        let found = self.pending.range((start, end.map_or(Bound::Unbounded, Bound::Excluded)));
+        let keys = (start, end.map_or(Bound::Unbounded, Bound::Excluded));
+        let packed = self.packed.iter().filter(|it| it.overlaps(span));
+        let packed = Vec::from_iter(packed.map(|it| it.writes().range(keys.clone())));
+        let found = self.pending.range(keys).chain(packed.into_iter().flatten());
         found.filter_map(|(key, pending)| Some((&key.2, pending.seen_by(self.view)?)))
     }
 
@@ -336,6 +360,34 @@ impl Buffer {
         Ok(())
     }
 
+    /// Returns whether it can take packed entries, and then still need not spill above a limit.
+    pub fn may_pack(&self, blocks: &[Packed], limit: usize) -> bool {
+        let bytes = unpacked_bytes(blocks);
+        self.runs.is_empty()
+            && self.budget.used + bytes <= limit
+            && !self.budget.is_tight_with(bytes)
+    }
+
+    /// Fills the index that was just cleared with ascending entries. The buffer must have no runs.
+    pub fn write_packed(&mut self, prefix: &[u8], blocks: Vec<Packed>) -> Result<()> {
+        let span = prefix_span(prefix);
+        let is_empty = self.is_cleared(prefix) && !self.may_have_writes_in(&span);
+        assert!(is_empty && self.runs.is_empty(), "Nothing else has a write of the index.");
+        self.budget.take(unpacked_bytes(&blocks))?;
+        let count: usize = blocks.iter().map(|it| it.summary().count).sum();
+        self.packed.push(PackedIndex::new(span, blocks, self.writes, self.command));
+        self.writes += count as u64;
+        self.packed_end = self.writes;
+        Ok(())
+    }
+
+    /// Moves the entries of some packed indexes among the other writes.
+    pub(super) fn unpack(&mut self, is_needed: impl Fn(&PackedIndex) -> bool) {
+        for index in self.packed.extract_if(.., |it| is_needed(it)) {
+            self.pending.extend(index.into_writes());
+        }
+    }
+
     /// Repeats a write that a rollback has taken back. It had room before, so no limit refuses it.
     pub fn write_back(&mut self, key: Bytes, value: Option<Bytes>) {
         _ = self.budget.take(entry_bytes(&key, value.as_ref()));
@@ -343,6 +395,7 @@ impl Buffer {
     }
 
     fn put(&mut self, key: Bytes, value: Option<Bytes>, must_be_new: bool) {
+        self.unpack(|index| index.contains(&key));
         let must_be_new = must_be_new && !self.is_cleared(&key);
         let key = Key::from(key);
         let logged = self.keeps_undo.then(|| key.clone());
@@ -364,8 +417,9 @@ impl Buffer {
 
     /// Removes every key of a table or an index.
     pub fn clear(&mut self, prefix: &[u8]) {
-        let keys: Vec<Key> =
-            self.range(&prefix_span(prefix)).map(|it| it.0.clone().into()).collect();
+        let span = prefix_span(prefix);
+        self.unpack(|index| index.overlaps(&span));
+        let keys: Vec<Key> = self.range(&span).map(|it| it.0.clone().into()).collect();
         for key in keys {
             let old = self.pending.remove(&key);
             self.undo.extend(self.keeps_undo.then_some((key, old)));
@@ -441,6 +495,7 @@ impl Buffer {
         assert!(mark.cleared <= self.cleared.len(), "A buffer returns only to an earlier state.");
         self.cleared.truncate(mark.cleared);
         self.writes = mark.writes;
+        self.packed.retain(|index| index.number < mark.writes);
         if mark.runs < self.runs.len() {
             // The next run has the versions that were in memory then.
             self.runs[mark.runs].end = mark.writes;
@@ -460,6 +515,10 @@ impl Buffer {
             // The log may lack the first writes.
             self.pending.clear();
         }
+        if self.packed_end > mark.writes {
+            self.pending.retain(|_, it| it.number < mark.writes);
+            self.packed_end = mark.writes;
+        }
         self.budget.shrink(mark.bytes);
     }
 
@@ -469,6 +528,9 @@ impl Buffer {
         if self.runs.is_empty() {
             writes.extend(self.pending.iter().map(|(Key(.., key), pending)| pending.to_write(key)));
         }
+        let mut blocks = Vec::from_iter(self.packed.iter().flat_map(|index| &index.blocks));
+        blocks.sort_by_key(|block| &block.summary().first);
+        writes.extend(blocks.into_iter().cloned().map(Write::Packed));
     }
 
     /// Appends the writes of the keys in a span, given all that the runs have there.
@@ -490,4 +552,9 @@ fn too_large(owner: &str, limit: usize) -> Error {
 
 fn entry_bytes(key: &[u8], value: Option<&Bytes>) -> usize {
     ENTRY_BYTES + key.len() + value.map_or(0, Bytes::len)
+}
+
+fn unpacked_bytes(blocks: &[Packed]) -> usize {
+    let summaries = blocks.iter().map(Packed::summary);
+    summaries.map(|it| ENTRY_BYTES * it.count + it.key_bytes + it.value_bytes).sum()
 }

@@ -25,7 +25,7 @@ const FILTER_BITS_PER_KEY: usize = 16;
 const FILTER_PROBES: u64 = 8;
 
 /// The bytes of a write besides its key and value, as the map counts them.
-const WRITE_BYTES: usize = 16;
+pub const WRITE_BYTES: usize = 16;
 
 /// The bytes of values after which a scan takes no further key.
 const MAX_SCAN_BYTES: usize = 4 << 20;
@@ -171,6 +171,7 @@ impl Transaction {
             Some(file) => file,
             None => RowFile::create(self).await?.into(),
         };
+        self.buffer.unpack(|_| true);
         let disk = Disk { transaction: self, block_bytes, limit };
         let run = Run::write(&self.buffer.needed_versions(), &mut file, &disk).await;
         self.buffer.file = Some(file);

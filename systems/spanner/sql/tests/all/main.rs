@@ -15,6 +15,7 @@ mod listings;
 mod names;
 mod new_columns;
 mod notifications;
+mod packed_indexes;
 mod parameters;
 mod plans;
 mod policies;

@@ -72,15 +72,22 @@ impl SessionState {
     #[inline]
     pub async fn relieve_buffer(&mut self) -> Result<()> {
         let Transaction { buffer, database, .. } = &self.transaction;
-        let usual = database.limits.statement_bytes.min(database.limits.transaction_bytes) / 2;
         let held = buffer.budget().used;
-        let is_full = held > database.sizes.buffer_bytes.unwrap_or(usual)
+        let is_full = held > self.spill_limit()
             || held > database.limits.node_bytes / NODE_DIVISOR && buffer.budget().is_tight();
         if is_full && self.has_temporary_files() {
             let Disk { block_bytes, limit, .. } = self.disk();
             Box::pin(self.transaction.spill_writes(block_bytes, limit)).await?;
         }
         Ok(())
+    }
+
+    /// Returns the memory above which the transaction's writes move to a file in any case.
+    #[inline]
+    pub(super) fn spill_limit(&self) -> usize {
+        let database = &self.transaction.database;
+        let usual = database.limits.statement_bytes.min(database.limits.transaction_bytes) / 2;
+        database.sizes.buffer_bytes.unwrap_or(usual)
     }
 
     pub(super) fn disk(&self) -> Disk<'_> {
