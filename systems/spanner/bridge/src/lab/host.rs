@@ -41,6 +41,7 @@ pub enum Situation {
     RollbackAfterConflict,
     CommitInParts,
     Batch,
+    PackedIndex,
 }
 
 impl Host {
@@ -144,6 +145,7 @@ impl Protocol for Host {
         mark!(RollbackAfterConflict, "a client returns to a savepoint after a conflict"),
         mark!(CommitInParts, "a commit reads its writes from files, and sends them in parts"),
         mark!(Batch, "a batch of a new index or column commits"),
+        mark!(PackedIndex, "a commit has the packed entries of a new index"),
     ];
 }
 

@@ -254,6 +254,9 @@ impl World {
                 if writes.iter().any(|it| matches!(it, Write::Fence(_))) {
                     self.reach(node, Situation::SchemaCommit);
                 }
+                if writes.iter().any(|it| matches!(it, Write::Packed(_))) {
+                    self.reach(node, Situation::PackedIndex);
+                }
                 if self.separates_tables {
                     self.split_at_tables(node, writes);
                 }

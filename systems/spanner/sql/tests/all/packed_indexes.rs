@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use spanner_keys::{Refusal, Request, Response, Timestamp, Write};
-use spanner_sql::{Database, Limits, Map, MemoryFiles, MemoryMap, Task};
+use spanner_sql::{Database, Limits, Map, MemoryFiles, MemoryMap, Session, Task};
 
 use crate::client::{connect, run, spilling};
 
@@ -40,8 +40,8 @@ impl Map for RecordingMap {
     }
 }
 
-#[test]
-fn the_commit_gets_the_entries_in_blocks_with_nine_bytes_for_each() {
+/// Returns a session whose table `t` has 8,000 rows.
+fn with_rows() -> (Arc<RecordingMap>, Session) {
     let map = Arc::<RecordingMap>::default();
     let mut session = connect(&Database::new(map.clone(), Limits::default()));
     run(&mut session, "create table t (k int primary key, v int)");
@@ -49,6 +49,21 @@ fn the_commit_gets_the_entries_in_blocks_with_nine_bytes_for_each() {
         let rows = format!("select i, i % 400 from generate_series({first}, {first} + 999) i");
         assert_eq!(run(&mut session, &format!("insert into t {rows}")), "INSERT 0 1000");
     }
+    (map, session)
+}
+
+#[test]
+fn a_rollback_drops_the_entries_that_a_write_has_unpacked() {
+    let (map, mut session) = with_rows();
+    run(&mut session, "begin; insert into t values (-1, 0); savepoint s; create index on t (v)");
+    let rest = "insert into t values (-2, 0); rollback to s; commit";
+    assert_eq!(run(&mut session, rest), "INSERT 0 1\nROLLBACK\nCOMMIT");
+    assert_eq!(map.writes.lock().unwrap().len(), 1);
+}
+
+#[test]
+fn the_commit_gets_the_entries_in_blocks_with_nine_bytes_for_each() {
+    let (map, mut session) = with_rows();
     let task = "begin; create index on t (v); select count(*) from t where v = 7; commit";
     assert_eq!(run(&mut session, task), "BEGIN\nCREATE INDEX\n20\nCOMMIT");
     let mut blocks = Vec::new();
