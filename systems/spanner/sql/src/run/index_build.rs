@@ -2,6 +2,8 @@
 //!
 //! The buffer, the commit and the logs pass the packed blocks on, and never handle a single entry.
 
+use std::hint::black_box;
+
 use spanner_keys::{KeyWrite, Packed, Packer};
 use spanner_values::{Result, Value};
 
@@ -96,6 +98,8 @@ impl SessionState {
         let mut packer = Packer::default();
         let mut size = 0;
         for places in places.chunks(self.transaction.page_rows()) {
+            // The entries are scattered. This short loop lets their cache misses overlap.
+            black_box(places.iter().fold(0, |all, place| all | bytes[place.start]));
             for place in places {
                 let (key, row_key) = (place.key(bytes), place.row_key(bytes));
                 packer.push(KeyWrite { key, value: Some(row_key), is_insert: false });
