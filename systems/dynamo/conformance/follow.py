@@ -4,6 +4,7 @@ Usage: follow.py PROGRAM FIRST_PORT REDIS_SERVER
 """
 
 import json
+import os
 import random
 import re
 import subprocess
@@ -20,6 +21,7 @@ from differential import (
     draw,
     normalise,
 )
+from disguise import disguise
 from servers import HOST, cluster, real_redis
 
 # The command that reads a whole key of each type.
@@ -107,18 +109,47 @@ def contents(port: int) -> dict[str, Any]:
     return found
 
 
+def check_early_expiries(program: str, source: int, target: int) -> None:
+    """Checks that no change arrives whose keys would expire earlier than at the Redis."""
+    endpoints = ["--endpoints", f"{HOST}:{target}"]
+    for unfit, advice in (
+        (disguise(source, lag_seconds=3600), b"Correct the clocks"),
+        (disguise(source, is_old=True), b"Upgrade it"),
+    ):
+        with unfit as proxy:
+            command = [program, "follow", f"{HOST}:{proxy.port}", *endpoints]
+            refusal = subprocess.run(
+                command, capture_output=True, check=False, timeout=PATIENCE_SECONDS
+            )
+            assert refusal.returncode != 0 and advice in refusal.stderr, refusal
+    with disguise(source, lag_seconds=3) as proxy:
+        flags = [f"{HOST}:{proxy.port}", *endpoints]
+        began = time.time()
+        with subprocess.Popen([program, "follow", *flags]) as follower:
+            try:
+                assert proxy.has_synchronized.wait(PATIENCE_SECONDS)
+                assert proxy.reported_seconds >= began - 0.001, began - proxy.reported_seconds
+            finally:
+                follower.kill()
+        subprocess.run([program, "take-over", "--force", *flags], check=True)
+
+
 def check(program: str, source: int, ports: list[int]) -> int:
     """Returns the number of keys that it has compared."""
     flags = [f"{HOST}:{source}", "--endpoints", ",".join(f"{HOST}:{port}" for port in ports)]
     control = Connection(source, 2)
     control.call([["config", "set", "repl-diskless-sync-delay", "0"]])
+    # Only some formats of a snapshot can hold this. Redis 7.0 refuses the command.
+    control.call([["hsetex", "in-snapshot", "ex", "3600", "fields", "1", "field", "value"]])
     refused = threading.Event()
     threading.Thread(target=write, args=[source, refused], daemon=True).start()
     wait_for_progress(source, source)
     follower = subprocess.Popen([program, "follow", *flags])
     try:
         wait_for_progress(source, ports[1])
-        assert Connection(ports[1], 2).call([["set", "a", "1"]])[0][1].startswith("READONLY")
+        replies = Connection(ports[1], 2).call([["dbsize"], ["set", "a", "1"], ["dbsize"]])
+        assert [kind for kind, _ in replies] == [":", "-", ":"], replies
+        assert replies[1][1].startswith("READONLY")
         for port, kind in ((ports[0], "normal"), (source, "replica")):
             Connection(port, 2).call([["client", "kill", "type", kind]])
             wait_for_progress(source, ports[1])
@@ -130,6 +161,8 @@ def check(program: str, source: int, ports: list[int]) -> int:
         session = Connection(ports[2], 2).call([["select", "5"], ["get", "session"]])[1]
         assert session == ("$", b"alive"), session
         assert b"sync_full:1\r" in control.call([["info", "stats"]])[0][1], "a second snapshot"
+        directory = control.call([["config", "get", "dir"]])[0][1][1][1]
+        assert not os.listdir(directory), "a Redis that stores nothing has written a file"
         wait_for_clock(source, ports[2])
         subprocess.run([program, "take-over", *flags], check=True)
         assert follower.wait(PATIENCE_SECONDS) == 0 and refused.wait(PATIENCE_SECONDS)
@@ -147,11 +180,11 @@ def check(program: str, source: int, ports: list[int]) -> int:
 
 def main() -> None:
     program, port, server = sys.argv[1:]
-    with (
-        cluster(program, int(port), "--consistent") as ports,
-        real_redis(server, int(port) + 30) as source,
-    ):
-        print(f"{check(program, source, ports)} keys are equal after the take-over")
+    with cluster(program, int(port), "--consistent") as ports:
+        with real_redis(server, int(port) + 30) as source:
+            check_early_expiries(program, source, ports[0])
+        with real_redis(server, int(port) + 30) as source:
+            print(f"{check(program, source, ports)} keys are equal after the take-over")
 
 
 if __name__ == "__main__":

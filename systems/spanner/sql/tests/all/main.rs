@@ -25,5 +25,6 @@ mod schema;
 mod sequences;
 mod spilling;
 mod tables;
+mod temporary;
 mod transactions;
 mod updates_by_key;
