@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! write   = shared, literal, flags, [shared, literal]
-//! shared  = the number of first bytes that the key or value has in common with the one before
+//! shared  = the number of first bytes that the key or value copies from the one before
 //! literal = a length, and that many bytes
 //! flags   = HAS_VALUE + IS_INSERT + ENDS_LIKE_KEY + 8 × the last bytes that the value copies
 //! ```
@@ -30,6 +30,10 @@ const FLAG_BITS: u32 = 3;
 
 /// Four bytes have 28 bits, which hold [`Packed::MAX_BYTES`] and the flags.
 const MAX_NUMBER_BYTES: usize = 4;
+
+/// A [`Packer`] copies at most this many bytes for each that it stores. So a block expands at most
+/// eightfold. That bounds a restart's replay, because a checkpoint is due by the log's stored size.
+const MAX_COPIES_PER_BYTE: usize = 7;
 
 /// The write of one key, which borrows its bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -84,6 +88,8 @@ pub struct Packer {
     bytes: Vec<u8>,
     last_key: Vec<u8>,
     last_value: Vec<u8>,
+    /// The bytes of keys and values that unpacking copies from earlier ones.
+    copied: usize,
 }
 
 /// The writes of a [`Packed`] with whole keys and values, in two allocations.
@@ -165,18 +171,18 @@ impl Packed {
 impl Packer {
     /// Adds a write.
     pub fn push(&mut self, KeyWrite { key, value, is_insert }: KeyWrite<'_>) {
-        let key_shared = common_start(key, &self.last_key);
+        let key_shared = self.grant_copy(common_start(key, &self.last_key));
         put_number(key_shared, &mut self.bytes);
         put_literal(&key[key_shared..], &mut self.bytes);
         self.last_key.truncate(key_shared);
         self.last_key.extend_from_slice(&key[key_shared..]);
         let mut flags = if is_insert { IS_INSERT } else { 0 };
         let Some(value) = value else { return put_number(flags, &mut self.bytes) };
-        let shared = common_start(value, &self.last_value);
+        let shared = self.grant_copy(common_start(value, &self.last_value));
         let rest = &value[shared..];
         let like_key = common_end(rest, key);
-        let tail = common_end(rest, &self.last_value).max(like_key);
-        if tail == like_key {
+        let tail = self.grant_copy(common_end(rest, &self.last_value).max(like_key));
+        if tail <= like_key {
             flags |= ENDS_LIKE_KEY;
         }
         put_number(tail << FLAG_BITS | flags | HAS_VALUE, &mut self.bytes);
@@ -184,6 +190,13 @@ impl Packer {
         put_literal(&rest[..rest.len() - tail], &mut self.bytes);
         self.last_value.truncate(shared);
         self.last_value.extend_from_slice(rest);
+    }
+
+    /// Returns how many of some repeated bytes may be copied, and counts them. The rest is stored.
+    fn grant_copy(&mut self, repeated: usize) -> usize {
+        let granted = repeated.min(MAX_COPIES_PER_BYTE * self.bytes.len() - self.copied);
+        self.copied += granted;
+        granted
     }
 
     /// Returns the writes so far, unless there are none, and begins again.
@@ -315,12 +328,11 @@ impl<'a> Difference<'a> {
 /// Returns the summary of packed writes, unless they are malformed.
 fn summarize(mut bytes: &[u8]) -> Option<Summary> {
     let mut summary = Summary::default();
-    let mut key = Vec::new();
+    let mut key: Vec<u8> = Vec::new();
     let mut value_bytes = 0;
     while !bytes.is_empty() || summary.count == 0 {
         let write = Difference::take(&mut bytes)?;
-        // The first byte that is not shared decides the order.
-        let ascends = write.key_rest.first() > key.get(write.key_shared..)?.first();
+        let ascends = write.key_rest > key.get(write.key_shared..)?;
         if summary.count == 0 {
             summary.first = Bytes::copy_from_slice(write.key_rest);
         } else if !ascends {

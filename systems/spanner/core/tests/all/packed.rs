@@ -226,6 +226,27 @@ fn any_sorted_writes_are_unpacked_as_they_were_and_damage_causes_no_panic() {
     }
 }
 
+/// A checkpoint is due by the size of the log, so this bounds the replay after a crash.
+#[test]
+fn a_block_expands_at_most_eightfold() {
+    let long = "x".repeat(1_000);
+    let rows: [&dyn Fn(usize) -> Write; 5] = [
+        &|row| put(&key(row), &long),
+        &|row| put(&key(row), &format!("{row}{long}")),
+        &|row| put(&format!("{long}{}", key(row)), "1"),
+        &|row| put(&format!("{}{long}", key(row)), &long),
+        &|row| Write::Delete(bytes(&format!("{long}{}", key(row)))),
+    ];
+    for row in rows {
+        let writes = Vec::from_iter((0..ROWS).map(row));
+        let block = Packed::of(writes.iter().filter_map(Write::of_key)).unwrap();
+        assert!(block.unpack().iter().eq(writes.iter().filter_map(Write::of_key)));
+        let unpacked = block.summary().key_bytes + block.summary().value_bytes;
+        let stored = Bytes::from(block).len();
+        assert!(unpacked <= 8 * stored, "{stored} bytes expand to {unpacked}.");
+    }
+}
+
 #[test]
 fn a_short_block_cannot_claim_much_memory() {
     let value = vec![0; 1 << 20];
