@@ -1,5 +1,6 @@
 //! The pieces of a commit: their checks, their locks and their timestamps (§4.2.1).
 
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -124,8 +125,9 @@ impl Leader {
         for parked in self.parked.iter_mut().filter(|it| it.checked > 0) {
             let RangeRequest::Piece(piece) = &parked.request else { continue };
             let has_checked_key = |writes: &Writes| {
+                let checked = &list_changes(piece, parked.unpacked.as_deref())[..parked.checked];
                 piece.writes.changes.hull().is_some_and(|hull| writes.changes.touches(&hull))
-                    && shares_key(&piece.writes.changes.list()[..parked.checked], &writes.changes)
+                    && shares_key(writes.changes.list().iter(), checked)
             };
             let is_outdated = match command {
                 RangeCommand::Prepare(Preparation { writes, .. })
@@ -286,7 +288,7 @@ fn refusal(
     }
     let mut reader = Reader::new(cx.engine.cache(), &parked.needs.pins);
     let mut first_miss = None;
-    let changes = piece.writes.changes.list();
+    let changes = list_changes(piece, parked.unpacked.as_deref());
     let unchecked = changes.iter().enumerate().skip(parked.checked);
     for (place, insert) in unchecked.filter(|(_, change)| change.is_insert) {
         match range.written_at(&insert.key, &mut reader) {
@@ -307,7 +309,15 @@ fn refusal(
         parked.needs.pins.clear();
     }
     parked.checked = first_miss;
+    if let Cow::Owned(list) = changes {
+        parked.unpacked = Some(list);
+    }
     Err(fetches)
+}
+
+/// Returns the changes of a piece. It unpacks them only if no earlier attempt has kept them.
+fn list_changes<'a>(piece: &'a Piece, unpacked: Option<&'a [Change]>) -> Cow<'a, [Change]> {
+    unpacked.map_or_else(|| piece.writes.changes.list(), Cow::Borrowed)
 }
 
 /// Returns false if no insert of a piece can find a value. A block needs only one search for that,
@@ -327,10 +337,9 @@ fn inserts_any(piece: &Piece, writes: &Writes) -> bool {
     if !own.has_inserts() || !writes.changes.hull().is_some_and(|hull| own.touches(&hull)) {
         return false;
     }
-    shares_key(own.list().iter().filter(|it| it.is_insert), &writes.changes)
+    shares_key(own.list().iter().filter(|it| it.is_insert), &writes.changes.list())
 }
 
-fn shares_key<'a>(some: impl IntoIterator<Item = &'a Change>, others: &Changes) -> bool {
-    let others = others.list();
+fn shares_key<'a>(some: impl IntoIterator<Item = &'a Change>, others: &[Change]) -> bool {
     some.into_iter().any(|change| others.binary_search_by(|it| it.key.cmp(&change.key)).is_ok())
 }

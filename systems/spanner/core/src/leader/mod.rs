@@ -30,7 +30,7 @@ use crate::local::{Counts, Local};
 use crate::message::{Advice, Answer, Claim, Message, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::names::{CommitId, Contender, RangeId, TransactionId};
-use crate::range::{Range, RangeCommand};
+use crate::range::{Change, Range, RangeCommand};
 use crate::settings::Ticks;
 use crate::work::Engine;
 pub use commits::LOST_LOCK;
@@ -141,6 +141,8 @@ struct Parked {
     needs: Needs,
     /// The number of a piece's first changes among which no insert has found a value.
     checked: usize,
+    /// The changes of a packed piece, once the check of its inserts has had to wait.
+    unpacked: Option<Vec<Change>>,
 }
 
 /// The result of examining a request.
@@ -250,6 +252,7 @@ impl Leader {
             memo: None,
             needs: Needs::default(),
             checked: 0,
+            unpacked: None,
         };
         self.examine(parked, cx);
     }

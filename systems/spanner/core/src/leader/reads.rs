@@ -15,7 +15,7 @@ use crate::interface::Parent;
 use crate::message::{Answer, Attempt, Claim, Reads};
 use crate::mutant::Mutant;
 use crate::names::TransactionId;
-use crate::range::{Budget, Range, RangeCommand, Seen, Target, Writes};
+use crate::range::{Budget, Change, Changes, Range, RangeCommand, Seen, Target, Writes};
 use crate::spans::{Keys, widen};
 use crate::work;
 
@@ -31,8 +31,7 @@ impl Leader {
         if !self.may_serve(reads, cx) {
             return Progress::Wait;
         }
-        let range =
-            self.with_released(cx.range, |it| reads.reads.iter().any(|read| uses(read, it)));
+        let range = self.with_released(cx.range, |it| any_uses(&reads.reads, it));
         let at = if reads.locker.is_some() { Timestamp(u64::MAX) } else { reads.at };
         // Even if a lock is lost, its keys then change only after this time.
         self.floor = self.floor.max(reads.at);
@@ -236,11 +235,22 @@ fn shares_twin(reads: &Reads, read: &Read) -> bool {
 }
 
 /// Returns whether a read may pass a key that some writes set or remove.
-fn uses(read: &Read, writes: &Writes) -> bool {
-    match read {
+fn any_uses(reads: &[Read], writes: &Writes) -> bool {
+    // A block is unpacked at most once, and only for a read among its keys.
+    if let Changes::Packed(block) = &writes.changes
+        && let Some(hull) = writes.changes.hull()
+        && reads.iter().any(|read| match read {
+            Read::Get(key) => hull.contains(key),
+            Read::Scan(scan) => hull.overlaps(&scan.span),
+        })
+    {
+        let changes = Changes::Listed(Change::unpack(block));
+        return any_uses(reads, &Writes { changes, ..writes.clone() });
+    }
+    reads.iter().any(|read| match read {
         Read::Get(key) => writes.has_key(key),
         Read::Scan(scan) => writes.touches(&scan.span),
-    }
+    })
 }
 
 /// Returns the key next to a read's own, if one is the other followed by a zero. The two are
