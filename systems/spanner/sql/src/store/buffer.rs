@@ -384,7 +384,7 @@ impl Buffer {
     /// Moves the entries of some packed indexes among the other writes.
     pub(super) fn unpack(&mut self, is_needed: impl Fn(&PackedIndex) -> bool) {
         for index in self.packed.extract_if(.., |it| is_needed(it)) {
-            self.pending.extend(index.into_writes());
+            self.pending.append(&mut index.into_writes());
         }
     }
 
