@@ -223,8 +223,12 @@ impl Transaction {
         let is_own = |write: &mut Write| match write {
             Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) => stays(oid_of(key)),
             Write::Clear(span) => stays(oid_of(&span.start)),
-            // The index of a temporary table is never packed.
-            Write::Fence(_) | Write::Packed(_) => false,
+            Write::Fence(_) => false,
+            Write::Packed(block) => {
+                let oid = oid_of(&block.summary().first);
+                assert!(!stays(oid), "The index of a temporary table is never packed.");
+                false
+            }
         };
         let own = Vec::from_iter(writes.extract_if(.., is_own));
         for write in &own {

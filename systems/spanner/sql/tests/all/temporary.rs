@@ -341,6 +341,20 @@ fn a_new_index_or_column_keeps_to_the_memory_of_its_session() {
 }
 
 #[test]
+fn an_index_that_is_large_enough_to_be_packed_stays_in_its_session() {
+    let map = Arc::<TestMap>::default();
+    let mut sizes = Sizes::default();
+    sizes.page_rows = 50;
+    let mut session = connect(&Database::with_sizes(map.clone(), Limits::default(), sizes));
+    run(&mut session, &format!("{TABLE}; {FILL}; set enable_seqscan = off"));
+    assert_eq!(run(&mut session, "create index by_v on t (v)"), "CREATE INDEX");
+    let query = "select count(*) from t where v = 'x'";
+    assert!(run(&mut session, &format!("explain {query}")).contains("by_v"));
+    assert_eq!(run(&mut session, query), "100");
+    assert_eq!(stored_rows(&map).len(), 0);
+}
+
+#[test]
 fn a_commit_whose_result_fits_moves_no_table() {
     for change in [
         "delete from t where u > 1",
