@@ -224,6 +224,11 @@ impl Transaction {
             Write::Put(key, _) | Write::Insert(key, _) | Write::Delete(key) => stays(oid_of(key)),
             Write::Clear(span) => stays(oid_of(&span.start)),
             Write::Fence(_) => false,
+            Write::Packed(block) => {
+                let oid = oid_of(&block.summary().first);
+                assert!(!stays(oid), "The index of a temporary table is never packed.");
+                false
+            }
         };
         let own = Vec::from_iter(writes.extract_if(.., is_own));
         for write in &own {
@@ -371,7 +376,10 @@ impl SessionCommit {
             | Write::Insert(key, _)
             | Write::Delete(key)
             | Write::Clear(Span { start: key, .. })
-            | Write::Fence(Span { start: key, .. })) = &write;
+            | Write::Fence(Span { start: key, .. })) = &write
+            else {
+                unreachable!("The map keeps all packed writes.")
+            };
             relations.get_mut(&oid_of(key)).expect("The session has it.").apply(write);
         }
     }
@@ -424,7 +432,7 @@ impl Keys {
                 let removed = self.entries.extract_if(bounds(&span), |_, _| true);
                 removed.map(|(key, old)| entry_bytes(&key, &old)).sum()
             }
-            Write::Fence(_) => unreachable!("The map keeps all fences."),
+            Write::Fence(_) | Write::Packed(_) => unreachable!("The map keeps these."),
         };
         self.memory.release(freed);
         self.share.release(freed);
