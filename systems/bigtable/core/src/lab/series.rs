@@ -274,7 +274,7 @@ fn with_exact_times(request: &Request) -> Request {
 fn draw_filter(random: &mut Random) -> Filter {
     let column = Filter::column("w", b"q");
     match random.below(4) {
-        0 => column,
+        0 => Filter::Chain(vec![Filter::RowKeyRegex("a[01]".into()), column]),
         1 => Filter::Chain(vec![column, Filter::CellsPerColumnLimit(1)]),
         2 => Filter::condition(column, Filter::family("m"), Filter::column("w", b"p")),
         _ => Filter::Interleave(vec![column, Filter::family("m")]),

@@ -131,8 +131,8 @@ impl Server {
             }
         } else if let Some(second) = new.pop() {
             cx.effects.counters.splits += 1;
-            let mut second =
-                Tablet { major_at: tablet.major_at, ..Tablet::new(second, tablet.state, cx) };
+            let mut second = Tablet::new(second, tablet.state, cx);
+            second.major_at = tablet.major_at;
             second.memtable = tablet.memtable.split_off(&second.descriptor.rows.start);
             (second.wants_minor, second.wants_major) = (tablet.wants_minor, tablet.wants_major);
             second.split = tablet.split.clone().filter(|(_, is_chosen)| *is_chosen);

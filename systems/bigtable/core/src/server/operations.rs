@@ -116,20 +116,23 @@ impl Attempt<'_> {
         let page_bytes = cx.settings.page_bytes;
         let mut scan = Scan::new(read, page_bytes as usize)?;
         let ahead = if read.limit > SHORT_SCAN { page_bytes } else { page_bytes / 16 };
+        let narrowed = scan.matcher().key_range().map(|keys| read.rows.intersection(&keys));
+        let wanted = narrowed.as_ref().unwrap_or(&read.rows);
         let boundary =
             self.with_reader(&id, (read.is_reversed, ahead), cx, |tablet, schema, reader| {
                 let far_end = |range: &ByteRange| match read.is_reversed {
                     true => Some(range.start.clone()).filter(|start| !start.is_empty()),
                     false => range.end.clone(),
                 };
-                let (bounds, mut ranges) = (&tablet.descriptor.rows, read.rows.ranges().iter());
+                let (bounds, mut ranges) = (&tablet.descriptor.rows, wanted.ranges().iter());
                 let (mut last_row, mut last_range) = (None, None);
                 while let Some(whole) =
                     if read.is_reversed { ranges.next_back() } else { ranges.next() }
                 {
                     let range = whole.intersection(bounds);
                     if range.is_empty() {
-                        return Ok(far_end(bounds));
+                        // The read skips the tablets that lie before this range.
+                        return Ok(near_end(whole, read.is_reversed));
                     }
                     let mut rows = Rows::new(tablet, &range, reader);
                     loop {
@@ -183,13 +186,17 @@ impl Attempt<'_> {
             block_bytes: cx.settings.block_bytes,
             max_batch: cx.settings.max_batch,
             seeks: 0,
+            deleted_rows: 0,
             missing: Vec::new(),
             seen: 0,
         };
-        let result = read(&tablets[id], (schema, cx.micros), &mut reader);
+        let tablet = tablets.get_mut(id).ok_or_else(not_here)?;
+        let result = read(tablet, (schema, cx.micros), &mut reader);
+        let deleted_rows = reader.deleted_rows;
         self.missing = reader.missing;
         self.seen = reader.seen;
         cx.effects.seeks += reader.seeks;
+        tablet.count_passed(deleted_rows, cx);
         result
     }
 }
@@ -259,6 +266,11 @@ impl Server {
         self.used_bytes += tablet.memtable.bytes - before;
         Ok(rest)
     }
+}
+
+/// Returns the boundary at which a read enters a range.
+fn near_end(range: &ByteRange, is_reversed: bool) -> Option<Bytes> {
+    if is_reversed { range.end.clone() } else { Some(range.start.clone()) }
 }
 
 /// Returns the filter for the cells that rules read, unless they are too many for one.

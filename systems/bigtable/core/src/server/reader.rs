@@ -58,6 +58,8 @@ pub struct Reader<'a> {
     pub max_batch: usize,
     /// The parts of wide rows that it has sought in SSTables.
     pub seeks: u64,
+    /// The rows that it has found deleted or expired in ranges of several keys.
+    pub deleted_rows: u64,
     /// Lists of adjacent blocks to read. The attempt needs the first block of each.
     pub missing: Vec<(FileId, Vec<Range<u64>>)>,
     /// The end in the log of the newest write that it has seen.
@@ -198,13 +200,21 @@ impl<'a> Rows<'a> {
             result = result.and(piece.load(&mut self.strings, reader));
         }
         result?;
+        let mut is_whole = true;
         let folded = Folded::new(&self.strings, |family, qualifier| {
             let needs = |it: &Matcher| {
-                schema.family_by_id(family).is_some_and(|(name, _)| it.needs(name, qualifier))
+                let Some((name, _)) = schema.family_by_id(family) else { return false };
+                let is_needed = it.needs(name, qualifier);
+                is_whole &= is_needed;
+                is_needed
             };
             need.matcher().is_none_or(needs)
         })?;
-        Ok(schema.assemble(key, folded.into_cells(), now))
+        let row = schema.assemble(key, folded.into_cells(), now);
+        if is_whole && row.cells.is_empty() && self.range.single_key().is_none() {
+            reader.deleted_rows += 1;
+        }
+        Ok(row)
     }
 }
 

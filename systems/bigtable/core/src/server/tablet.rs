@@ -21,6 +21,14 @@ const SAMPLES: usize = 32;
 /// The dropped ranges above which a tablet gets a major compaction. A read tests each row for each.
 const MAX_DROPPED: usize = 32;
 
+/// The bytes that a compaction may rewrite for each deleted row that a scan has passed. Finding a
+/// row costs about as much as copying 256 bytes, and a compaction copies a byte about four times.
+const BYTES_PER_PASSED_ROW: u64 = 64;
+
+/// The deleted rows that scans pass before even a small tablet is compacted. A compaction takes
+/// several syncs however little it writes.
+const MIN_PASSED_ROWS: usize = 50_000;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Tablet {
     /// Its row in METADATA, as of the last answer of the master.
@@ -40,8 +48,10 @@ pub struct Tablet {
     pub wants_minor: bool,
     /// The time of its next major compaction.
     pub major_at: Moment,
-    /// Whether an operator has asked for that one.
+    /// Whether an operator, a large row or slow scans have asked for that one.
     pub wants_major: bool,
+    /// The deleted rows that scans have passed since they last asked for a major compaction.
+    passed_rows: u64,
     /// The tick before which no compaction begins, because one has failed.
     pub paused_until: u64,
     /// Whether its last merging compaction has failed.
@@ -112,6 +122,7 @@ impl Tablet {
             wants_minor: false,
             major_at: cx.now + cx.settings.major_interval,
             wants_major: false,
+            passed_rows: 0,
             paused_until: 0,
             cannot_merge: false,
             load: Load { since: cx.now, ..Load::default() },
@@ -142,6 +153,25 @@ impl Tablet {
             memtable_bytes: self.memtables().map(|memtable| memtable.bytes).sum(),
             load: self.load.rate,
             compaction: merging.or(self.minor.as_ref().map(|_| CompactionKind::Minor)),
+        }
+    }
+
+    /// Counts deleted rows that a scan has passed. Asks for a major compaction once they have cost
+    /// as much as that does, so compactions at most double the work that scans waste.
+    pub fn count_passed(&mut self, rows: u64, cx: &Context<'_>) {
+        let is_major_due = self.wants_major && !self.descriptor.runs.is_empty();
+        let is_flushing = self.wants_minor || self.frozen.is_some();
+        // A compaction that is under way may remove these rows.
+        if rows == 0 || is_major_due || is_flushing || self.merging.is_some() {
+            return;
+        }
+        self.passed_rows += rows;
+        let least = MIN_PASSED_ROWS.min(cx.settings.max_batch) as u64;
+        let worthwhile = (self.stored_bytes + self.memtable.bytes) / BYTES_PER_PASSED_ROW;
+        if self.passed_rows >= least.max(worthwhile) {
+            self.passed_rows = 0;
+            self.wants_minor = true;
+            self.wants_major = true;
         }
     }
 

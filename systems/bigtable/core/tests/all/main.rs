@@ -9,6 +9,7 @@ mod limits;
 mod locks;
 mod partitions;
 mod reference;
+mod scans;
 mod servers;
 mod watermarks;
 mod wide_rows;

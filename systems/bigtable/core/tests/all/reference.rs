@@ -42,7 +42,11 @@ fn read(random: &mut Random) -> Read {
         _ => ByteRange::single(&key(random)),
     });
     let read = Read::new("t", RowSet::from_iter(ranges));
-    let filter = if random.chance(1, 3) { Filter::column("f", &[1]) } else { Filter::PassAll };
+    let filter = match random.below(6) {
+        0 | 1 => Filter::column("f", &[1]),
+        2 => Filter::RowKeyRegex([&key(random), &br"\C*"[..]].concat().into()),
+        _ => Filter::PassAll,
+    };
     let limit = if random.chance(1, 3) { 1 + random.below(9) } else { u64::MAX };
     Read { filter, limit, is_reversed: random.chance(1, 2), ..read }
 }

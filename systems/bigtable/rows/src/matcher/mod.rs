@@ -86,6 +86,12 @@ impl Matcher {
     pub fn needs(&self, family: &str, qualifier: &[u8]) -> bool {
         self.root.effect(family, qualifier, &self.steps) != Effect::Dropped
     }
+
+    /// Returns a range with the keys of all rows that can have an output, if the filter's patterns
+    /// for keys give one. A store need not read the other rows.
+    pub fn key_range(&self) -> Option<ByteRange> {
+        self.root.key_range()
+    }
 }
 
 impl Steps {
@@ -132,6 +138,32 @@ impl Node {
             Node::Qualifier(pattern) => passed_if(steps.matches(pattern, qualifier)),
             Node::Columns(name, range) => passed_if(**name == *family && range.contains(qualifier)),
             _ => Effect::Passed,
+        }
+    }
+
+    fn key_range(&self) -> Option<ByteRange> {
+        match self {
+            Node::RowKey(pattern) => Some(pattern.range()),
+            Node::Chain(nodes) => {
+                // The cells that reach a sink are output, whatever follows it.
+                let count = nodes.iter().position(Node::has_sink).map_or(nodes.len(), |at| at + 1);
+                nodes[..count].iter().filter_map(Node::key_range).reduce(|a, b| a.intersection(&b))
+            }
+            Node::Interleave(nodes) => {
+                let ranges = nodes.iter().map(Node::key_range).collect::<Option<Vec<_>>>()?;
+                ranges.into_iter().reduce(|a, b| ByteRange {
+                    start: a.start.min(b.start),
+                    end: a.end.zip(b.end).map(|(a, b)| a.max(b)),
+                })
+            }
+            _ => None,
+        }
+    }
+
+    fn has_sink(&self) -> bool {
+        match self {
+            Node::Chain(nodes) | Node::Interleave(nodes) => nodes.iter().any(Node::has_sink),
+            node => matches!(node, Node::Sink),
         }
     }
 
