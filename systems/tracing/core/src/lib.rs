@@ -16,6 +16,7 @@
 //! | [`trace`], [`critical_path`] | the tree of one trace |
 //! | [`search`], [`amendments`] | the traces of one page of a search |
 //! | [`operations`], [`mapping`] | the questions for a service's operations, and for a map |
+//! | [`dependencies`] | the calls between services, counted over several maps |
 //! | [`overview`] | the results of a search, and the map of services |
 //!
 //! Invariants: the index has only what is durable, and no input makes this crate panic.
@@ -31,6 +32,7 @@ pub mod block;
 mod clocks;
 pub mod commit;
 pub mod critical_path;
+pub mod dependencies;
 pub mod draft;
 pub mod fan_out;
 pub mod filter;

@@ -35,6 +35,13 @@ pub const MAX_TRACE_BYTES: usize = 64 << 20;
 /// The spans from which a collector makes a map, or the results of a search. They take 18 MB.
 pub const MAX_OUTLINES: usize = 200_000;
 
+/// The windows that a count of dependencies reads. About 150,000 spans of a collector take up to
+/// three: one to split, one to count, and one in a second sweep. So these cover 5 million.
+pub(crate) const MAX_WINDOWS: usize = 100;
+
+/// The traces that such a count remembers. Their digests take about 80 MB.
+pub(crate) const MAX_COUNTED_TRACES: usize = 5_000_000;
+
 /// The bytes of a span's name in the results of a search.
 pub const MAX_OUTLINE_NAME_BYTES: usize = 200;
 

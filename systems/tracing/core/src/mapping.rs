@@ -130,11 +130,23 @@ impl Mapping {
 
     /// Returns the map, and the reasons why it may be incomplete.
     pub fn finish(self) -> (ServiceMap, Vec<String>) {
+        let starts = self.starts;
+        let (outlines, warnings) = self.into_outlines();
+        (ServiceMap::within(outlines, starts), warnings)
+    }
+
+    /// Returns the outlines so far. Those of joined spans may start outside the range.
+    pub(crate) fn outlines(&self) -> &[Outline] {
+        &self.outlines
+    }
+
+    /// Returns all outlines, and the reasons why they may be incomplete.
+    pub(crate) fn into_outlines(self) -> (Vec<Outline>, Vec<String>) {
         let mut warnings = self.latest.unwrap_or_default().warnings(CUT);
         warnings.extend(self.is_cut.then(|| CUT.into()));
         warnings.extend(self.has_unjoined.then(|| UNJOINED.into()));
         warnings.extend(self.has_outdated_collector.then(|| OUTDATED.into()));
-        (ServiceMap::within(self.outlines, self.starts), warnings)
+        (self.outlines, warnings)
     }
 
     /// Returns the phase that fetches the spans of the parts in the range, and of these others.

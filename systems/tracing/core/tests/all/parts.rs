@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use dapper::batch::Batch;
+use dapper::dependencies::{Calls, Dependencies, Uncounted};
 use dapper::draft::{Draft, export};
 use dapper::fan_out::{Answers, Search};
 use dapper::filter::{Attribute, Filter};
@@ -90,6 +91,17 @@ impl Cluster {
             mapping.receive(self.ask(&question));
         }
         mapping.finish()
+    }
+
+    /// Returns the calls, and the windows that their count has read.
+    fn count(&self, starts: (u64, u64), outlines: usize) -> (Result<Calls, Uncounted>, usize) {
+        let mut count = Dependencies::with_windows_of(starts, outlines);
+        let mut windows = 0;
+        while let Some(question) = count.question() {
+            windows += usize::from(matches!(question, Question::Calls(_)));
+            count.receive(self.ask(&question));
+        }
+        (count.finish().map(|(calls, _)| calls), windows)
     }
 
     fn list_operations(&self, service: &str) -> (BTreeSet<Operation>, Vec<String>) {
@@ -280,6 +292,50 @@ fn a_map_is_the_one_that_whole_spans_would_give() {
             assert_eq!(split.map(starts), expected, "seed {seed}, {starts:?}");
         }
     }
+}
+
+#[test]
+fn calls_that_are_counted_in_windows_are_those_of_one_map() {
+    for seed in 1..=10 {
+        let mut random = Random::new(seed);
+        let (spans, mut split) = draw_cluster(&mut random);
+        let whole = Cluster::of_whole(&spans);
+        let starts = (random.below(20) * TICK, (80 + random.below(200)) * TICK);
+        let calls = whole.map(starts).0.calls.into_iter();
+        let expected = Calls::from_iter(calls.map(|(names, it)| (names, it.durations.len())));
+        let (calls, windows) = split.count(starts, 60 + random.below(60) as usize);
+        assert_eq!(calls.as_ref(), Ok(&expected), "seed {seed}");
+        assert!(windows > 3, "seed {seed}");
+        // An exporter repeats all spans at both collectors.
+        split = whole;
+        split.add(1, &spans);
+        assert_eq!(split.count(starts, 90).0, Ok(expected), "seed {seed}");
+    }
+}
+
+#[test]
+fn only_a_scattered_trace_causes_a_second_sweep() {
+    let span = |trace, id, service, start| Draft {
+        trace,
+        id,
+        parent: id - 1,
+        service,
+        times: (start, start + 1),
+        ..Draft::default()
+    };
+    let mut cluster = Cluster::new();
+    for trace in 1..=20 {
+        cluster.add(0, &[span(trace, 1, "web", 2 * trace as u64)]);
+        cluster.add(1, &[span(trace, 2, "pay", 2 * trace as u64 + 1)]);
+    }
+    let calls = |count| Ok(Calls::from([(("web".into(), "pay".into()), count)]));
+    assert_eq!(cluster.count((0, 100), 40), (calls(20), 1));
+    assert_eq!(cluster.count((0, 100), 20), (calls(20), 7));
+    cluster.add(1, &[span(1, 3, "pay", 99), Draft { parent: 1, ..span(1, 4, "pay", 99) }]);
+    assert_eq!(cluster.count((0, 100), 20), (calls(21), 11));
+    assert_eq!(cluster.count((0, 100), 1).0, Err(Uncounted::TooManySpans));
+    cluster.is_mixed = true;
+    assert_eq!(cluster.count((0, 100), 20), (calls(21), 11));
 }
 
 #[test]

@@ -286,6 +286,17 @@ fn a_resource_can_hold_the_longest_class_path_while_its_span_fits_a_block() {
 }
 
 #[test]
+fn dependencies_count_more_spans_than_a_map_has() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::start(folder.path(), "");
+    let calls = MAX_OUTLINES as u128 / 2 + 5_000;
+    let spans = (1..=calls).flat_map(|trace| [span(trace, 1, 0, "web"), span(trace, 2, 1, "pay")]);
+    server.send(&Vec::from_iter(spans));
+    let graph = server.get("/jaeger/api/dependencies?endTs=1000&lookback=1000").json();
+    assert_eq!(graph["data"], json!([{ "parent": "web", "child": "pay", "callCount": calls }]));
+}
+
+#[test]
 fn dependencies_that_would_lack_spans_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::start(folder.path(), "");

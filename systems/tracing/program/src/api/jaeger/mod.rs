@@ -13,7 +13,7 @@ mod summary;
 use std::collections::BTreeSet;
 
 use dapper::TraceId;
-use dapper::overview::ServiceMap;
+use dapper::dependencies::{Calls, Dependencies, Uncounted};
 use dapper::question::Operation;
 use dapper::schema::KINDS;
 use hyper::StatusCode;
@@ -27,6 +27,9 @@ use fetch::Traces;
 pub use query::{Query, parse_search_body};
 
 const V3: &str = "/api/v3/";
+
+const TOO_MANY_SPANS: &str = "There are too many spans to count their calls. Narrow the time \
+    range, or open /#map, which shows a part.";
 
 /// The paths that also take their parameters as the body of a `POST`.
 pub const V3_SEARCHES: [&str; 2] = ["/api/v3/traces", "/api/v3/trace-summaries"];
@@ -133,51 +136,47 @@ impl Reader<'_> {
     async fn dependencies(&self, mut parameters: Parameters) -> Result<Document> {
         let starts = query::parse_lookback(&mut parameters)?;
         let service = parameters.take("service", |text| Ok(text.to_string()))?;
-        let render = move |map: ServiceMap, warnings| {
-            let calls = map.calls.iter().filter(|((from, to), _)| {
-                service.as_deref().is_none_or(|service| [&**from, &**to].contains(&service))
-            });
-            let calls = calls.map(|((from, to), traffic)| {
-                json!({ "parent": from, "child": to, "callCount": traffic.durations.len() })
-            });
+        let (mut calls, warnings) = self.count_calls(starts).await?;
+        if let Some(service) = service {
+            calls.retain(|(from, to), _| **from == service || **to == service);
+        }
+        let render = move || {
+            let calls = calls.iter().map(
+                |((from, to), count)| json!({ "parent": from, "child": to, "callCount": count }),
+            );
             // Jaeger counts only names.
             envelope(&calls.collect::<Vec<_>>(), 0, warnings)
         };
-        self.render_map(starts, render).await
+        self.workers.run(render).await
     }
 
     async fn dependencies_v3(&self, mut parameters: Parameters) -> Result<Document> {
-        let render = |map: ServiceMap, warnings| {
+        let (calls, warnings) = self.count_calls(query::parse_range_v3(&mut parameters)?).await?;
+        let render = move || {
             // Protobuf's JSON has a number of 64 bits as a text.
-            let calls = Vec::from_iter(map.calls.iter().map(|((from, to), traffic)| {
-                let count = traffic.durations.len().to_string();
-                json!({ "parent": from, "child": to, "callCount": count })
+            let calls = Vec::from_iter(calls.iter().map(|((from, to), count)| {
+                json!({ "parent": from, "child": to, "callCount": count.to_string() })
             }));
             Document { warnings, ..Document::json(&json!({ "dependencies": calls })) }
         };
-        self.render_map(query::parse_range_v3(&mut parameters)?, render).await
+        self.workers.run(render).await
     }
 
-    /// Passes the map of a range of starts to `render`, with the warnings.
-    async fn render_map(
-        &self,
-        starts: (u64, u64),
-        render: impl FnOnce(ServiceMap, Vec<String>) -> Document + Send + 'static,
-    ) -> Result<Document> {
-        let mapping = self.gather_map(starts).await?;
-        // Grafana shows no warning beside a graph.
-        if let Some(why) = mapping.failure() {
-            return Err(Refusal::unavailable(why));
+    /// Returns all calls in a range of starts, or fails: Grafana shows no warning beside a graph.
+    async fn count_calls(&self, starts: (u64, u64)) -> Result<(Calls, Vec<String>)> {
+        let mut count = Dependencies::new(starts);
+        while let Some(question) = count.question() {
+            let all = self.cluster.ask(|name| count.asks(name).then(|| question.clone())).await?;
+            let receive = move || {
+                count.receive(all);
+                count
+            };
+            count = self.workers.run(receive).await?;
         }
-        if let Some(why) = mapping.shortfall() {
-            let why = format!("{why} Narrow the time range, or open /#map, which shows a part.");
-            return Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, why));
-        }
-        let combine = move || {
-            let (map, warnings) = mapping.finish();
-            render(map, warnings)
-        };
-        self.workers.run(combine).await
+        count.finish().map_err(|why| match why {
+            Uncounted::Silence(why) => Refusal::unavailable(why),
+            _ => Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, TOO_MANY_SPANS),
+        })
     }
 }
 
