@@ -27,7 +27,7 @@ const BYTES_PER_PASSED_ROW: u64 = 64;
 
 /// The deleted rows that scans pass before even a small tablet is compacted. A compaction takes
 /// several syncs however little it writes.
-const MIN_PASSED_ROWS: usize = 50_000;
+const MIN_PASSED_ROWS: u64 = 50_000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Tablet {
@@ -166,9 +166,9 @@ impl Tablet {
             return;
         }
         self.passed_rows += rows;
-        let least = MIN_PASSED_ROWS.min(cx.settings.max_batch) as u64;
         let worthwhile = (self.stored_bytes + self.memtable.bytes) / BYTES_PER_PASSED_ROW;
-        if self.passed_rows >= least.max(worthwhile) {
+        let limit = worthwhile.max(MIN_PASSED_ROWS).min(cx.settings.max_batch as u64);
+        if self.passed_rows >= limit {
             self.passed_rows = 0;
             self.wants_minor = true;
             self.wants_major = true;
