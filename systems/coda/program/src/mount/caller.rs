@@ -70,25 +70,6 @@ impl Thread {
     }
 }
 
-/// Returns whether a signal waits for a thread, or for its process.
-pub fn has_signal(thread: u32) -> bool {
-    let status = fs::read(format!("/proc/{thread}/status")).unwrap_or_default();
-    let status = String::from_utf8_lossy(&status);
-    let mask = |name: &str| {
-        let digits = status.lines().find_map(|it| it.strip_prefix(name)).unwrap_or_default();
-        u128::from_str_radix(digits.trim(), 16).unwrap_or(0)
-    };
-    (mask("SigPnd:") | mask("ShdPnd:")) & !mask("SigBlk:") != 0
-}
-
-/// Returns whether a thread waits in `flock`, which the FUSE library does not tell from `fcntl`.
-/// Returns `None` if it is not asleep yet, and false if the system does not let this process look.
-pub fn is_in_flock(thread: u32) -> Option<bool> {
-    let call = fs::read_to_string(format!("/proc/{thread}/syscall")).unwrap_or_default();
-    let number = call.split_whitespace().next().unwrap_or_default();
-    (number != "running").then(|| number.parse() == Ok(libc::SYS_flock))
-}
-
 impl Program {
     /// Opens a file with these flags. Returns whether the kernel must drop its pages.
     pub fn open(self, venus: &mut Venus<Disk>, id: Id, flags: i32) -> Result<bool, Error> {

@@ -21,7 +21,7 @@ use super::caller::{Program, Threads};
 use super::client::{Client, Failed};
 use super::disk::Disk;
 use super::handles::{Handles, Purpose};
-use super::locks::{self, Locking};
+use super::locks::{self, Blocking, Locking};
 use super::posix::{self, TTL, stat};
 use super::replies::{confirm, enter};
 use super::xattrs;
@@ -208,7 +208,7 @@ impl Mount {
         node: INodeNo,
         lock: Lock,
         kind: i32,
-        waits: bool,
+        blocking: Blocking,
         reply: ReplyEmpty,
     ) {
         if locks::mode(kind).is_none() {
@@ -218,16 +218,23 @@ impl Mount {
             });
             return reply.ok();
         }
-        let mut locking = Locking { node, lock, waits, thread: request.pid(), overwriter: None };
+        let id = request.unique();
+        let mut locking = Locking { node, lock, blocking, id, overwriter: None };
         if locks::try_lock(&self.client, &locking) {
             return reply.ok();
         }
         if Purpose::of(FileHandle(lock.handle)) == Purpose::Write {
             locking.overwriter = Some(self.threads.program(request.pid()));
         }
-        self.aside(move |client| match locks::lock(client, locking) {
-            Ok(()) => reply.ok(),
-            Err(error) => reply.error(error),
+        // An interrupt may arrive before the other thread has started.
+        self.client.lock().locks.is_interrupted.insert(id, false);
+        self.aside(move |client| {
+            let result = locks::lock(client, locking);
+            client.lock().locks.is_interrupted.remove(&id);
+            match result {
+                Ok(()) => reply.ok(),
+                Err(error) => reply.error(error),
+            }
         });
     }
 }

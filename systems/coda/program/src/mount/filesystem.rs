@@ -18,7 +18,7 @@ use fuser::{
     BsdFileFlags, Errno, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
     KernelConfig, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
     ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyLock, ReplyLseek, ReplyOpen, ReplyStatfs,
-    ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
+    ReplyWrite, ReplyXattr, Request, RequestId, TimeOrNow, WriteFlags,
 };
 use node::request_queue::lock;
 
@@ -27,6 +27,7 @@ use super::client::{Client, Failed};
 use super::descriptors::is_last_close;
 use super::disk::Disk;
 use super::handles::Purpose;
+use super::locks::Blocking;
 use super::posix::{self, BLOCK, TTL, errno, stat};
 use super::replies::{confirm, describe, enter, forget_attributes};
 use super::{locks, privileges, xattrs};
@@ -504,7 +505,29 @@ impl Filesystem for Mount {
         reply: ReplyEmpty,
     ) {
         let lock = locks::describe(handle, owner, [first, last], kind, process);
-        self.set_lock(request, ino, lock, kind, waits, reply);
+        let blocking = if waits { Blocking::Fcntl } else { Blocking::Never };
+        self.set_lock(request, ino, lock, kind, blocking, reply);
+    }
+
+    fn flock(
+        &self,
+        request: &Request,
+        ino: INodeNo,
+        handle: FileHandle,
+        owner: LockOwner,
+        kind: i32,
+        process: u32,
+        waits: bool,
+        reply: ReplyEmpty,
+    ) {
+        let lock = locks::describe(handle, owner, [0, i64::MAX as u64], kind, process);
+        let blocking = if waits { Blocking::Flock } else { Blocking::Never };
+        self.set_lock(request, ino, lock, kind, blocking, reply);
+    }
+
+    fn interrupt(&self, _: &Request, request: RequestId) -> Result<(), Errno> {
+        locks::interrupt(&self.client, request);
+        Ok(())
     }
 
     /// Punches holes. It reserves no room, so `posix_fallocate` falls back to writes.

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use coda::venus::Locks;
 use coda::version::Id;
-use fuser::INodeNo;
+use fuser::{INodeNo, RequestId};
 
 /// The locks of a mount.
 #[derive(Default)]
@@ -17,6 +17,8 @@ pub struct LockState {
     pub has_warned: bool,
     /// The number of programs that wait.
     pub waiters: u32,
+    /// The requests for locks that have no reply yet, and whether the kernel has interrupted each.
+    pub is_interrupted: BTreeMap<RequestId, bool>,
     pub failure: Option<Failure>,
     /// The nodes that have moved to a newer version, while the kernel has pages of the old one.
     pub stale: BTreeSet<INodeNo>,

@@ -1,8 +1,8 @@
 //! `flock` and `fcntl`: the programs that wait for locks, and the thread that claims their files.
 //!
 //! If two holders of a shared lock wait for an exclusive one, one of them gets `EDEADLK`. Callers
-//! of `flock` take turns instead, if the mount may read `/proc/PID/syscall`. If a process closes
-//! one of several read-only descriptors, its `fcntl` locks may last until the last one closes.
+//! of `flock` take turns instead. If a process closes one of several read-only descriptors, its
+//! `fcntl` locks may last until the last one closes.
 
 use std::sync::MutexGuard;
 use std::thread;
@@ -14,11 +14,11 @@ use coda::object::Link;
 use coda::venus::{Error, Lock, Locks, Moment, Verdict};
 use coda::version::Id;
 use commands::print::print_notice;
-use fuser::{Errno, FileHandle, INodeNo, LockOwner, ReplyLock};
+use fuser::{Errno, FileHandle, INodeNo, LockOwner, ReplyLock, RequestId};
 use node::event_loop::since_boot;
 use replica::Operation;
 
-use super::caller::{Program, has_signal, is_in_flock};
+use super::caller::Program;
 use super::client::{Client, Shared};
 use super::lock_state::Failure;
 use super::posix::errno;
@@ -37,15 +37,23 @@ const GRACE: Duration = Duration::from_secs(1);
 const BUSY_TICK: Duration = Duration::from_millis(10);
 const CALM_TICK: Duration = Duration::from_millis(250);
 
-/// The time between two looks at the signals of a program that waits.
-const SIGNAL_TICK: Duration = Duration::from_millis(50);
+/// The time after which a program that waits looks at its deadlines, if it has had no news.
+const WAIT_TICK: Duration = Duration::from_millis(50);
+
+/// Whether a request waits for a conflicting lock, and in which call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Blocking {
+    Never,
+    Fcntl,
+    Flock,
+}
 
 /// The request of a program.
 pub struct Locking {
     pub node: INodeNo,
     pub lock: Lock,
-    pub waits: bool,
-    pub thread: u32,
+    pub blocking: Blocking,
+    pub id: RequestId,
     /// The program, if it can write in place through this handle.
     pub overwriter: Option<Program>,
 }
@@ -105,6 +113,14 @@ pub fn lock(client: &Client, request: Locking) -> Result<(), Errno> {
     result
 }
 
+/// Ends the wait of a request for a lock, whose program has got a signal. Other requests go on.
+pub fn interrupt(client: &Client, request: RequestId) {
+    if let Some(is_interrupted) = client.lock().locks.is_interrupted.get_mut(&request) {
+        *is_interrupted = true;
+        client.notify();
+    }
+}
+
 /// Makes a call that takes a name, once the cache has all that other clients have done under a
 /// claim of that name. The claim lasts until the servers have the result.
 pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errno>)) {
@@ -130,7 +146,7 @@ pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errn
         } else if began.elapsed() > Duration::from_millis(LEASE) + PATIENCE {
             break Err(Errno::ENOLCK);
         }
-        shared = client.wait(shared, SIGNAL_TICK);
+        shared = client.wait(shared, WAIT_TICK);
     };
     shared.locks.table.withdraw(id, lock);
     shared.locks.waiters -= 1;
@@ -259,10 +275,12 @@ impl Waiter {
         client: &'a Client,
         mut shared: MutexGuard<'a, Shared>,
     ) -> (MutexGuard<'a, Shared>, Result<(), Errno>) {
-        let (mut looked, mut was_signalled) = (Instant::now(), false);
         loop {
             match self.attempt(client, &mut shared) {
-                Ok(None) => shared = client.wait(shared, SIGNAL_TICK),
+                Ok(None) if shared.locks.is_interrupted.get(&self.request.id) == Some(&true) => {
+                    return (shared, Err(Errno::EINTR));
+                }
+                Ok(None) => shared = client.wait(shared, WAIT_TICK),
                 Ok(Some(result)) => return (shared, result),
                 Err(Error::NotCached(blob)) => {
                     drop(shared);
@@ -274,18 +292,6 @@ impl Waiter {
                 }
                 Err(error) => return (shared, Err(errno(error))),
             }
-            // FUSE tells this library of no signal, and not even SIGKILL would end the wait. One
-            // for the whole process soon reaches another thread, unless it is meant for this one.
-            if looked.elapsed() >= SIGNAL_TICK {
-                drop(shared);
-                let is_signalled = has_signal(self.request.thread);
-                shared = client.lock();
-                if is_signalled && was_signalled {
-                    return (shared, Err(Errno::EINTR));
-                }
-                was_signalled = is_signalled;
-                looked = Instant::now();
-            }
         }
     }
 
@@ -295,7 +301,8 @@ impl Waiter {
         client: &Client,
         shared: &mut Shared,
     ) -> Result<Option<Result<(), Errno>>, Error> {
-        let Locking { node, lock, waits, overwriter, .. } = self.request;
+        let Locking { node, lock, blocking, overwriter, .. } = self.request;
+        let waits = blocking != Blocking::Never;
         let moment = moment(shared, self.began);
         let is_stuck = shared
             .outage
@@ -324,15 +331,12 @@ impl Waiter {
                 return Ok(Some(Ok(())));
             }
             // `flock` gives up the old lock before it waits for the new one.
-            Verdict::Deadlock if waits => match is_in_flock(self.request.thread) {
-                Some(false) => Errno::EDEADLK,
-                Some(true) => {
-                    locks.table.unlock(self.file, lock.owner, [0, u64::MAX], moment.now);
-                    client.notify();
-                    return Ok(None);
-                }
-                None => return Ok(None),
-            },
+            Verdict::Deadlock if blocking == Blocking::Flock => {
+                locks.table.unlock(self.file, lock.owner, [0, u64::MAX], moment.now);
+                client.notify();
+                return Ok(None);
+            }
+            Verdict::Deadlock if waits => Errno::EDEADLK,
             Verdict::Deadlock | Verdict::Busy if !waits => Errno::EAGAIN,
             Verdict::Refused
                 if !waits && self.refused.get_or_insert_with(Instant::now).elapsed() >= GRACE =>

@@ -36,6 +36,34 @@ fn programs_on_two_mounts_exclude_each_other_and_lose_no_update() {
     assert_eq!(site.shell(offline), "local");
 }
 
+/// Two holders of a shared `flock` ask for an exclusive one, and each says when it has it.
+const UPGRADES: &str = r#"python3 -c '
+import fcntl, os, threading
+files = [os.open("a/n", os.O_RDONLY) for _ in range(2)]
+for file in files:
+    fcntl.flock(file, fcntl.LOCK_SH)
+def upgrade(file):
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        os.write(1, b"upgraded\n")
+    finally:
+        os.close(file)
+for file in files:
+    threading.Thread(target=upgrade, args=[file]).start()'"#;
+
+#[test]
+fn a_mount_that_cannot_see_its_callers_interrupts_waits_and_knows_flock() {
+    if !has_fuse() {
+        return;
+    }
+    let site = Site::new(1);
+    let Some(_mount) = site.mount_in_container("a") else { return };
+    // The holder gives up after 10 s, so that a waiter that cannot be interrupted ends too.
+    let wait = "flock -o a/n timeout 10 sh -c 'flock -w 0.2 a/n true || echo interrupted'";
+    assert_eq!(site.try_shell(wait).1, "interrupted");
+    assert_eq!(site.shell(UPGRADES), "upgraded\nupgraded");
+}
+
 /// Builds a library that stops the wall clock, as if somebody kept setting it back.
 const STOPPED_CLOCK: &str = "cc -shared -fPIC -xc -o stopped.so - <<END
 #include <sys/syscall.h>

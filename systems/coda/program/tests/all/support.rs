@@ -77,6 +77,22 @@ impl Site {
         Mount { process: Some(process), folder: self.path(name) }
     }
 
+    /// Mounts in a namespace of process ids, from which no other program is visible. Returns `None`
+    /// if this user may not create one.
+    pub fn mount_in_container(&self, name: &str) -> Option<Mount> {
+        let flags = ["--pid", "--kill-child"];
+        let attempt = Command::new("unshare").args(flags).arg("true").output();
+        if !attempt.is_ok_and(|it| it.status.success()) {
+            eprintln!("SKIPPED: a mount in a container needs `unshare --pid`");
+            return None;
+        }
+        let mut arguments = Vec::from_iter(flags.into_iter().chain([PROGRAM]).map(String::from));
+        arguments.extend(self.mount_arguments(name, &[]));
+        let mut process = Running::spawn("unshare", &arguments);
+        process.wait_for("mounted");
+        Some(Mount { process: Some(process), folder: self.path(name) })
+    }
+
     pub fn begin_mount(&self, name: &str, flags: &[&str]) -> Mount {
         let process = Running::spawn(PROGRAM, &self.mount_arguments(name, flags));
         Mount { process: Some(process), folder: self.path(name) }
