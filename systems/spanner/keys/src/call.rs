@@ -7,7 +7,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::{Packed, Page, Read, Span, Timestamp, Transaction, TransactionNumber, View, report};
+use crate::{
+    KeyWrite, Packed, Page, Read, Span, Timestamp, Transaction, TransactionNumber, View, report,
+};
 
 /// A call to the map.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -113,6 +115,40 @@ pub enum Write {
     /// Writes many keys. It has the effect of their single writes. It stays packed if it follows
     /// all clears and all packed writes of smaller keys, and no other write lies among its keys.
     Packed(Packed),
+}
+
+impl Write {
+    /// Returns it as the write of one key, if it is one.
+    pub fn of_key(&self) -> Option<KeyWrite<'_>> {
+        let (key, value) = match self {
+            Write::Put(key, value) | Write::Insert(key, value) => (key, Some(&value[..])),
+            Write::Delete(key) => (key, None),
+            Write::Clear(_) | Write::Fence(_) | Write::Packed(_) => return None,
+        };
+        Some(KeyWrite { key, value, is_insert: matches!(self, Write::Insert(..)) })
+    }
+
+    /// Returns writes with the same effect, of which none is [`Write::Packed`].
+    pub fn unpack_all(writes: impl IntoIterator<Item = Write>) -> Vec<Write> {
+        let mut all = Vec::new();
+        for write in writes {
+            let Write::Packed(packed) = write else {
+                all.push(write);
+                continue;
+            };
+            for (key, value, is_insert) in packed.unpack().into_shared(|a, b, c| (a, b, c)) {
+                if is_insert {
+                    all.push(Write::Insert(key.clone(), value.clone().unwrap_or_default()));
+                }
+                match value {
+                    Some(_) if is_insert => {}
+                    Some(value) => all.push(Write::Put(key, value)),
+                    None => all.push(Write::Delete(key)),
+                }
+            }
+        }
+        all
+    }
 }
 
 /// The answer to a call that has succeeded.

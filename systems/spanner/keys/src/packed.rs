@@ -20,8 +20,6 @@ use core::ops::Range;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::Write;
-
 const HAS_VALUE: usize = 1;
 const IS_INSERT: usize = 2;
 /// The value copies its last bytes from its key. Otherwise it copies them from the value before.
@@ -234,40 +232,6 @@ impl Unpacked {
             let value = place.has_value.then(|| bytes.slice(place.value_bytes()));
             make(bytes.slice(place.key_bytes()), value, place.is_insert)
         })
-    }
-}
-
-impl Write {
-    /// Returns it as the write of one key, if it is one.
-    pub fn of_key(&self) -> Option<KeyWrite<'_>> {
-        let (key, value) = match self {
-            Write::Put(key, value) | Write::Insert(key, value) => (key, Some(&value[..])),
-            Write::Delete(key) => (key, None),
-            Write::Clear(_) | Write::Fence(_) | Write::Packed(_) => return None,
-        };
-        Some(KeyWrite { key, value, is_insert: matches!(self, Write::Insert(..)) })
-    }
-
-    /// Returns writes with the same effect, of which none is [`Write::Packed`].
-    pub fn unpack_all(writes: impl IntoIterator<Item = Write>) -> Vec<Write> {
-        let mut all = Vec::new();
-        for write in writes {
-            let Write::Packed(packed) = write else {
-                all.push(write);
-                continue;
-            };
-            for (key, value, is_insert) in packed.unpack().into_shared(|a, b, c| (a, b, c)) {
-                if is_insert {
-                    all.push(Write::Insert(key.clone(), value.clone().unwrap_or_default()));
-                }
-                match value {
-                    Some(_) if is_insert => {}
-                    Some(value) => all.push(Write::Put(key, value)),
-                    None => all.push(Write::Delete(key)),
-                }
-            }
-        }
-        all
     }
 }
 

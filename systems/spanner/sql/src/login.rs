@@ -3,7 +3,6 @@
 use std::sync::Mutex;
 
 use crate::catalog::{Catalog, Class, FIRST_DATABASE, FIRST_OID, Kind, Object, SUPERUSER};
-use crate::store::SessionRows;
 use crate::sync::lock;
 
 pub const INVALID_AUTHORIZATION: &str = "28000";
@@ -28,7 +27,6 @@ pub struct Login {
     pub temporary: Mutex<Option<String>>,
     /// The earlier ones that its transaction has discarded, and that a rollback brings back.
     pub discarded: Mutex<Vec<String>>,
-    pub rows: SessionRows,
 }
 
 impl Default for Login {
@@ -41,7 +39,6 @@ impl Default for Login {
             is_listed: false,
             temporary: Mutex::default(),
             discarded: Mutex::default(),
-            rows: SessionRows::default(),
         }
     }
 }

@@ -151,7 +151,8 @@ fn a_participant_keeps_a_settled_commit_until_the_coordinator_has_applied_it() {
 
 #[test]
 fn a_new_route_lets_the_commit_go_on_in_two_phases() {
-    let changes: [(usize, fn(&mut Cluster)); 5] = [
+    type Change = fn(&mut Cluster);
+    let changes: [(usize, Change); 5] = [
         (0, |it| it.split("b", 1)),
         (0, |it| it.lead("", 1)),
         (1, |it| it.split("y", 0)),

@@ -68,6 +68,7 @@ impl Database {
     pub(crate) fn with_login(&self, login: Login) -> Database {
         let mut own = self.clone();
         own.store.login = Arc::new(login);
+        own.store.rows = Arc::default();
         own
     }
 

@@ -77,7 +77,7 @@ impl SessionState {
 
     /// Returns whether batches would fill the session's memory, where no limit could refuse them.
     fn has_rows_in_session(&self, table: &Table) -> bool {
-        self.transaction.database.login.rows.has(&table.oid.to_be_bytes())
+        self.transaction.database.rows.has(&table.oid.to_be_bytes())
     }
 
     /// Writes the entries of such an index, for the first rows of its table and then for the rest.

@@ -62,7 +62,7 @@ pub async fn sample_table(
     while let Some(span) = rest {
         let scan = Scan { span, is_reversed: false, limit: PAGE_ROWS as u32, filter: None };
         let read = Read::Scan(scan);
-        let page = match owner.as_ref().and_then(|it| it.rows.read(&read)) {
+        let page = match owner.as_ref().and_then(|it| it.read(&read)) {
             Some(page) => page,
             None => read_page(map, session, read).await?,
         };

@@ -96,7 +96,7 @@ impl Transaction {
         let mut value = Vec::new();
         for keys in keys.chunks(CALL_CHUNKS.min(self.page_rows())) {
             let reads = keys.iter().cloned().map(Read::Get).collect();
-            let pages = if self.database.login.rows.has(&keys[0]) {
+            let pages = if self.database.rows.has(&keys[0]) {
                 self.read(reads, Access::Latest).await?
             } else {
                 self.call_read(view, self.snapshot.known, reads).await?.map_err(refusal_error)?.1

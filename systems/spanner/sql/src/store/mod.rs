@@ -47,7 +47,6 @@ pub use reads::Access;
 pub use row_file::{Disk, RowFile};
 pub use runs::{Found, WRITE_BYTES};
 pub use savepoints::{LockEra, LockMark};
-pub use session_rows::SessionRows;
 pub use shared::{ROW_BYTES, Sizes, Store};
 pub use signal::{Signal, first_of, within};
 pub use summary::{Measure, decode_summary, is_summary};

@@ -181,7 +181,7 @@ impl Transaction {
 
     /// Keeps a sequence from a restart until the transaction ends.
     pub async fn take_guard(&mut self, sequence: u32, key: Bytes) -> Result<()> {
-        if self.database.login.rows.has(&key) {
+        if self.database.rows.has(&key) {
             return Ok(());
         }
         // It needs no mark of its own, so a savepoint without a lock yet does not release it.

@@ -104,15 +104,15 @@ impl SessionRows {
 }
 
 impl Store {
-    /// Returns the session of this node that has the keys of a relation.
-    pub fn owner_of_rows(&self, oid: u32) -> Option<Arc<Login>> {
-        let logins = lock(&self.temporary_schemas);
-        logins.values().filter_map(|it| it.upgrade()).find(|it| it.rows.has(&oid.to_be_bytes()))
+    /// Returns the rows of the session of this node that has the keys of a relation.
+    pub fn owner_of_rows(&self, oid: u32) -> Option<Arc<SessionRows>> {
+        let owners = lock(&self.temporary_schemas);
+        owners.values().filter_map(|it| it.rows.upgrade()).find(|it| it.has(&oid.to_be_bytes()))
     }
 
     /// Frees the keys of the relations that are dropped or discarded. It follows a commit.
     pub fn free_dropped_rows(&self) {
-        let mut relations = lock(&self.login.rows.relations);
+        let mut relations = lock(&self.rows.relations);
         if relations.is_empty() {
             return;
         }
@@ -125,7 +125,7 @@ impl Store {
     fn room_for_rows(&self) -> usize {
         let node_bytes = self.limits.node_bytes;
         let limit = self.sizes.session_bytes.unwrap_or(node_bytes / SESSION_DIVISOR);
-        let used = lock(&self.login.rows.relations).values().map(|it| it.memory.used).sum();
+        let used = lock(&self.rows.relations).values().map(|it| it.memory.used).sum();
         let of_node = (node_bytes / NODE_DIVISOR).saturating_sub(self.session_memory.load(Relaxed));
         limit.saturating_sub(used).min(of_node)
     }
@@ -137,7 +137,7 @@ impl Transaction {
         if let (true, Mode::At(time)) = (self.reads_past, self.mode) {
             reads.iter().try_for_each(|it| self.check_past(oid_of(first_key(it)), time))?;
         }
-        if self.database.login.rows.has_none_of(&reads) {
+        if self.database.rows.has_none_of(&reads) {
             return self.read_from_map(reads, access).await;
         }
         // It fails after a cancellation, as a call does.
@@ -145,7 +145,7 @@ impl Transaction {
         let mut pages = Vec::with_capacity(reads.len());
         let mut others = Vec::new();
         for read in reads {
-            let page = self.database.login.rows.read(&read);
+            let page = self.database.rows.read(&read);
             if page.is_none() {
                 others.push(read);
             }
@@ -168,7 +168,7 @@ impl Transaction {
     pub async fn place_temporary_rows(&mut self) -> Result<()> {
         self.new_in_session.clear();
         let catalog = self.snapshot.catalog.clone();
-        let mut oids = Vec::from_iter(lock(&self.database.login.rows.relations).keys().copied());
+        let mut oids = Vec::from_iter(lock(&self.database.rows.relations).keys().copied());
         let earlier = oids.len();
         if let Some(base) = &self.base {
             let temporary =
@@ -187,7 +187,7 @@ impl Transaction {
         let mut growths = Vec::from_iter(oids.into_iter().map(|oid| (self.growth(oid), oid)));
         growths.sort_unstable();
         for (growth, oid) in growths {
-            let is_new = !self.database.login.rows.has(&oid.to_be_bytes());
+            let is_new = !self.database.rows.has(&oid.to_be_bytes());
             match growth {
                 Growth::Bytes(bytes) if bytes <= room => {
                     room -= bytes;
@@ -202,7 +202,7 @@ impl Transaction {
 
     /// Takes the session's part out of the writes of a commit. Fails if a new key exists.
     pub(super) fn split_commit(&self, writes: &mut Vec<Write>) -> Result<SessionCommit, Refusal> {
-        let relations = lock(&self.database.login.rows.relations);
+        let relations = lock(&self.database.rows.relations);
         if relations.is_empty() && self.new_in_session.is_empty() {
             return Ok(SessionCommit::default());
         }
@@ -263,14 +263,14 @@ impl Transaction {
     fn check_past(&self, oid: u32, time: Timestamp) -> Result<()> {
         let catalog = &self.snapshot.catalog;
         let Some(then) = catalog.relations.get(&oid) else { return Ok(()) };
-        let login = &self.database.login;
-        if !is_temporary_of(login, catalog, then) {
+        let rows = &self.database.rows;
+        if !is_temporary_of(&self.database.login, catalog, then) {
             return Ok(());
         }
         let is_lost = match self.database.snapshot().catalog.relations.get(&oid) {
             None => true,
-            Some(now) if login.rows.has(&oid.to_be_bytes()) => now != then,
-            Some(_) => lock(&login.rows.moves).get(&oid).is_some_and(|moved| time < *moved),
+            Some(now) if rows.has(&oid.to_be_bytes()) => now != then,
+            Some(_) => lock(&rows.moves).get(&oid).is_some_and(|moved| time < *moved),
         };
         if is_lost {
             fail!(SNAPSHOT_TOO_OLD, "snapshot too old: a temporary table has changed since");
@@ -279,7 +279,7 @@ impl Transaction {
     }
 
     fn growth(&self, oid: u32) -> Growth {
-        let relations = lock(&self.database.login.rows.relations);
+        let relations = lock(&self.database.rows.relations);
         let keys = relations.get(&oid);
         let Some(relation) = self.snapshot.catalog.relations.get(&oid) else {
             return Growth::Bytes(-(keys.map_or(0, |it| it.memory.used) as isize));
@@ -310,7 +310,7 @@ impl Transaction {
 
     /// Moves a relation, and returns the memory that this frees.
     async fn move_to_map(&mut self, oid: u32) -> Result<usize> {
-        let rows = &self.database.login.rows;
+        let rows = &self.database.rows;
         // Without the relation, the session passes the batches on to the map.
         let keys = lock(&rows.relations).remove(&oid).expect("The session has it.");
         match self.copy_to_map(oid, &keys).await {
@@ -369,7 +369,7 @@ impl SessionCommit {
     }
 
     pub fn apply(self, database: &Store) {
-        let mut relations = lock(&database.login.rows.relations);
+        let mut relations = lock(&database.rows.relations);
         relations.extend(self.created.into_iter().map(|oid| (oid, Keys::new(database))));
         for write in self.writes {
             let (Write::Put(key, _)

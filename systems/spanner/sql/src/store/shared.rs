@@ -19,6 +19,7 @@ use std::time::Duration;
 use spanner_keys::{SessionNumber, Timestamp};
 use spanner_values::{Result, UNIX_EPOCH};
 
+use super::session_rows::SessionRows;
 use super::slots::Slots;
 use super::{Budget, PAGE_ROWS, Signal, Snapshot};
 use crate::login::Login;
@@ -131,6 +132,14 @@ pub struct Store {
     shared: Arc<Shared>,
     /// In the clones of a session, the database and the role with which it has logged in.
     pub(crate) login: Arc<Login>,
+    /// In those clones, the rows of its temporary tables.
+    pub(crate) rows: Arc<SessionRows>,
+}
+
+/// The session that has asked for a temporary schema. It may have ended.
+pub(crate) struct SchemaOwner {
+    pub login: Weak<Login>,
+    pub rows: Weak<SessionRows>,
 }
 
 pub struct Shared {
@@ -141,7 +150,7 @@ pub struct Shared {
     /// The time of the node's start.
     pub(crate) started: Timestamp,
     /// The sessions that have asked for a temporary schema, by its name.
-    pub(crate) temporary_schemas: Mutex<BTreeMap<String, Weak<Login>>>,
+    pub(crate) temporary_schemas: Mutex<BTreeMap<String, SchemaOwner>>,
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
@@ -176,12 +185,19 @@ impl Store {
             session_memory: Arc::default(),
             last_row: AtomicU64::new(0),
         });
-        Store { shared, login: Arc::default() }
+        Store { shared, login: Arc::default(), rows: Arc::default() }
+    }
+
+    /// Notes that the session of this clone has a temporary schema.
+    pub(crate) fn own_schema(&self, schema: String) {
+        let owner =
+            SchemaOwner { login: Arc::downgrade(&self.login), rows: Arc::downgrade(&self.rows) };
+        lock(&self.temporary_schemas).insert(schema, owner);
     }
 
     /// Returns whether a session still has a schema, or `None` if that is not of this node.
     pub(crate) fn is_in_use(&self, schema: &str) -> Option<bool> {
-        let login = lock(&self.temporary_schemas).get(schema)?.upgrade();
+        let login = lock(&self.temporary_schemas).get(schema)?.login.upgrade();
         Some(login.is_some_and(|it| it.needs_schema(schema)))
     }
 

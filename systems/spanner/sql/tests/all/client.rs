@@ -55,6 +55,18 @@ pub struct TestMap {
     pub after_commit: Mutex<Option<Action>>,
 }
 
+impl TestMap {
+    /// Counts a commit, and runs the action that is planned before it.
+    fn approach_planned_action(&self) {
+        let planned = self.before_commit.lock().unwrap().take();
+        match planned {
+            Some((0, action)) => action(),
+            Some((left, action)) => *self.before_commit.lock().unwrap() = Some((left - 1, action)),
+            None => {}
+        }
+    }
+}
+
 impl Map for TestMap {
     fn call(&self, request: Request) -> Task<'_, Result<Response, Refusal>> {
         self.calls.fetch_add(1, SeqCst);
@@ -74,14 +86,7 @@ impl Map for TestMap {
         }
         if let Request::Commit { transaction, .. } = &request {
             self.ages.lock().unwrap().push(transaction.age);
-            let planned = self.before_commit.lock().unwrap().take();
-            match planned {
-                Some((0, action)) => action(),
-                Some((left, action)) => {
-                    *self.before_commit.lock().unwrap() = Some((left - 1, action))
-                }
-                None => {}
-            }
+            self.approach_planned_action();
         }
         if let Request::Read { view, .. } = &request
             && matches!(view, spanner_keys::View::Locked(..) | spanner_keys::View::Present(..))

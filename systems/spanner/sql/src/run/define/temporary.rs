@@ -109,7 +109,7 @@ impl SessionState {
         // An OID would not do as the name: after a rollback, another session can get it.
         let new_name = || format!("pg_temp_{}", database.map.random());
         let name = lock(&login.temporary).get_or_insert_with(new_name).clone();
-        lock(&database.temporary_schemas).insert(name.clone(), Arc::downgrade(login));
+        database.own_schema(name.clone());
         let kind = Kind::Schema { database: login.database, is_temporary: true };
         let schema = self.add_object(&name, Properties::new(0, SUPERUSER), kind);
         self.transaction.renew_lease(schema).map(|()| schema)
