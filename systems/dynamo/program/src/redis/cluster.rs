@@ -15,8 +15,8 @@ use served::Report;
 use super::errors::{explain_refusal, unexpected};
 use crate::disk::RingNode;
 
-/// The time without a leader from which a node fails health checks: several usual elections.
-const CUT_OFF_TIME: Duration = Duration::from_secs(2);
+/// The time without a quorum from which a node fails health checks: several usual elections.
+pub(super) const CUT_OFF_TIME: Duration = Duration::from_secs(2);
 
 /// The process of a node in the consistent mode.
 pub type ConsistentNode = Server<Raft<Ordered>>;

@@ -5,7 +5,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use dynamo_consistent::{Call, Census, Response};
@@ -16,7 +16,7 @@ use model::NodeId;
 use node::Address;
 
 use super::catalog::misuse;
-use super::cluster::Cluster;
+use super::cluster::{CUT_OFF_TIME, Cluster};
 use super::front::Front;
 use super::mailbox::lock;
 
@@ -133,7 +133,9 @@ pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply>
             _ => Err(Reply::Error(NO_QUORUM.into())),
         };
     };
-    front.sentinel.note_clients(&front.cluster);
+    if !matches!(subcommand, "ckquorum" | "sentinels") {
+        front.sentinel.note_clients(&front.cluster);
+    }
     let others = |node: NodeId| view.servers.iter().filter(move |it| it.node != node);
     Ok(match subcommand {
         "get-master-addr-by-name" => {
@@ -155,12 +157,13 @@ pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply>
 /// Announces each new leader of a consistent cluster, and sends clients away from a node that is
 /// cut off. It ends with the front.
 pub async fn watch(front: Weak<Front>) {
+    let mut quorum_lost_at = None;
     while let Some(front) = front.upgrade() {
         let announced = lock(&front.sentinel.announced).as_ref().map(|it| it.node);
         if front.cluster.status().leader().is_some_and(|leader| Some(leader) != announced) {
             View::of(&front).await;
         }
-        let is_evacuated = must_evacuate(&front).await;
+        let is_evacuated = must_evacuate(&front, &mut quorum_lost_at).await;
         let was_evacuated = front.sentinel.is_evacuated.swap(is_evacuated, Ordering::Relaxed);
         if is_evacuated && !was_evacuated {
             close_connections(&front);
@@ -192,9 +195,14 @@ fn announce(front: &Front, leader: &Server) {
 }
 
 /// Returns whether this node is cut off, and may have clients that can find another one.
-async fn must_evacuate(Front { cluster, sentinel, .. }: &Front) -> bool {
+async fn must_evacuate(front: &Front, quorum_lost_at: &mut Option<Instant>) -> bool {
+    let Front { cluster, sentinel, .. } = front;
     let Cluster::Consistent(node) = cluster else {
-        return sentinel.has_noted_clients.load(Ordering::Relaxed) && cluster.lacks_quorum().await;
+        if sentinel.has_noted_clients.load(Ordering::Relaxed) && cluster.lacks_quorum().await {
+            return quorum_lost_at.get_or_insert_with(Instant::now).elapsed() >= CUT_OFF_TIME;
+        }
+        *quorum_lost_at = None;
+        return false;
     };
     if !cluster.is_cut_off() {
         return false;

@@ -28,7 +28,10 @@ impl Connection {
     /// Returns the next reply, with an array as `[a b]`, or `closed`.
     pub fn receive(&mut self) -> String {
         let mut line = String::new();
-        if self.0.read_line(&mut line).unwrap_or(0) == 0 {
+        let read = self.0.read_line(&mut line);
+        let is_late = read.as_ref().is_err_and(|why| why.kind() == std::io::ErrorKind::WouldBlock);
+        assert!(!is_late, "The connection is open, but no reply has come.");
+        if read.unwrap_or(0) == 0 {
             return "closed".into();
         }
         let (kind, text) = line.trim_end().split_at(1);

@@ -95,6 +95,7 @@ fn a_read_of_a_missing_key_at_one_node_is_published_at_another() {
     for (command, messages) in [
         ("get here\r\nget a", "a keymiss"),
         ("mget a here b", "a keymiss, b keymiss"),
+        ("bitfield bits get u8 0", "bits keymiss"),
         ("eval_ro \"return redis.call('exists', 'c')\" 0", "c keymiss"),
         ("incr d\r\ngetdel e\r\nsunionstore d f", "e keymiss, f keymiss, d del"),
     ] {
