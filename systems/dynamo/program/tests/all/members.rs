@@ -224,7 +224,7 @@ fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_
     ));
     second.wait_for("client list", "impatient");
     first.0.get_ref().set_read_timeout(Some(Duration::from_millis(50))).unwrap();
-    first.receive();
+    _ = std::io::BufRead::fill_buf(&mut first.0);
     first.0.get_ref().set_read_timeout(Some(DEADLINE)).unwrap();
     first.0.get_ref().shutdown(Shutdown::Write).unwrap();
     assert_eq!(second.ask("set shared later"), "OK");
