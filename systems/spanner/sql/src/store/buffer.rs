@@ -419,7 +419,7 @@ impl Buffer {
     pub fn clear(&mut self, prefix: &[u8]) {
         let span = prefix_span(prefix);
         self.unpack(|index| index.overlaps(&span));
-        let keys: Vec<Key> = self.range(&span).map(|it| it.0.clone().into()).collect();
+        let keys: Vec<Key> = self.range(&span).map(|(key, _)| key.clone().into()).collect();
         for key in keys {
             let old = self.pending.remove(&key);
             self.undo.extend(self.keeps_undo.then_some((key, old)));
