@@ -6,6 +6,7 @@
 
 mod copy;
 mod failover;
+mod feed;
 mod flags;
 mod foreign;
 #[cfg(feature = "progress")]
@@ -19,6 +20,7 @@ mod summary;
 
 pub use copy::{DataCopy, partial_directory};
 pub use failover::fail_over;
+pub use feed::{Feed, FeedError, Recording, Replay};
 pub use flags::{BackupFlags, DataFlag, RestoreFlags};
 pub use foreign::refuse_foreign;
 #[cfg(feature = "progress")]

@@ -8,6 +8,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand}
 use super::config::Config;
 use super::servers::Servers;
 use super::without_lab;
+use crate::backup::{Feed, Replay};
 use crate::failure::{CODES, Failure};
 use crate::name;
 use crate::program::{asks_for_json, finish, parse_matches};
@@ -24,6 +25,8 @@ pub trait Service: Subcommand {
     const HAS_TOOLS: bool = true;
     /// Whether those tools include the lab. Without it, its commands say how to get it.
     const HAS_LAB: bool = true;
+    /// The replay of its continuous backups, if it has them.
+    const REPLAY: Option<Replay> = None;
 
     /// Returns what `--version` prints after the name of the program.
     fn version() -> String;
@@ -40,6 +43,15 @@ pub trait Service: Subcommand {
     /// # Errors
     /// Returns why the server would not start.
     fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure>;
+
+    /// Returns the feed of the cluster that this `backup` command names. Only a system with a
+    /// replay is asked.
+    ///
+    /// # Errors
+    /// Fails if its flags do not suit a continuous backup.
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        unreachable!("A system with a replay has a feed.")
+    }
 }
 
 #[derive(Parser)]

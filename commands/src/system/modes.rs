@@ -8,6 +8,7 @@ use node::Protocol;
 
 use super::definition::{Replication, System};
 use super::program::{Command, OwnCommand};
+use crate::backup::{Feed, Replay};
 use crate::failure::Failure;
 use crate::service::program::{self, Service};
 use crate::service::servers::Servers;
@@ -63,6 +64,7 @@ impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
     const SERVERS: Servers = Command::<S, C>::SERVERS;
     const ABOUT: &'static str = S::ABOUT;
     const HAS_LAB: bool = S::HAS_LAB;
+    const REPLAY: Option<Replay> = C::REPLAY;
 
     fn version() -> String {
         Command::<S, C>::version()
@@ -81,6 +83,10 @@ impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
             return self.second.check(warnings);
         }
         self.first.check(warnings)
+    }
+
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        self.first.into_feed()
     }
 }
 

@@ -12,6 +12,7 @@ use super::node_flags::NodeFlags;
 use super::serve::Serve;
 use super::top::Top;
 use super::up::Up;
+use crate::backup::{Feed, Replay};
 use crate::failure::Failure;
 use crate::service::program::{self, Service};
 use crate::service::servers::Servers;
@@ -45,6 +46,8 @@ pub trait OwnCommand: Subcommand {
     /// The names of those that run until they are stopped. They get `--config-file`, variables and
     /// the log flags.
     const SERVERS: &'static [&'static str] = &[];
+    /// The replay of its continuous backups, if it has them.
+    const REPLAY: Option<Replay> = None;
 
     /// Runs the command.
     ///
@@ -59,6 +62,14 @@ pub trait OwnCommand: Subcommand {
     fn check_server(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         let _ = warnings;
         Ok("The files that it names were not read.".into())
+    }
+
+    /// Returns the feed of a continuous backup; see [`Service::into_feed`].
+    ///
+    /// # Errors
+    /// Fails if the flags do not suit one.
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        unreachable!("A system with a replay has a feed.")
     }
 }
 
@@ -88,6 +99,7 @@ impl<S: System, C: OwnCommand> Service for Command<S, C> {
         Servers::new(S::NAME, &["serve", "up"]).and(C::SERVERS).with_spare_port(S::SPARE_PORT);
     const ABOUT: &'static str = S::ABOUT;
     const HAS_LAB: bool = S::HAS_LAB;
+    const REPLAY: Option<Replay> = C::REPLAY;
 
     fn version() -> String {
         crate::version::describe(S::FORMATS)
@@ -116,5 +128,10 @@ impl<S: System, C: OwnCommand> Service for Command<S, C> {
             Command::Own(own) => own.check_server(warnings),
             _ => unreachable!("Only servers have settings."),
         }
+    }
+
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        let Command::Own(own) = self else { unreachable!("A system has its own `backup`.") };
+        own.into_feed()
     }
 }

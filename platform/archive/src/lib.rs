@@ -14,6 +14,7 @@
 //!
 //! A [`Reader`] also returns the records of the files that systems wrote without this container.
 
+mod change;
 mod format;
 mod frame;
 mod heading;
@@ -22,6 +23,7 @@ mod reader;
 mod source;
 mod writer;
 
+pub use change::{Change, Mark, Moment};
 pub use format::Format;
 pub use heading::{HEADING_BYTES, refuse_foreign, system_of};
 pub use reader::{Bookmark, Reader};

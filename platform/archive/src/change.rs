@@ -1,0 +1,81 @@
+//! Places in the history of a cluster, and the changes between them.
+
+use std::fmt;
+use std::time::{Duration, SystemTime};
+
+/// A time, in microseconds since 1970.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Moment(u64);
+
+/// A state that a cluster has had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Mark {
+    /// A number that no other cluster has. It changes when a cluster gives up a part of its past,
+    /// so two marks with the same history and position have the same state.
+    pub history: u64,
+    /// The position of the last change, or any later number below that of the next.
+    pub position: u64,
+    /// A time at which the cluster had this state: every later change has this time or a later one.
+    pub time: Moment,
+}
+
+/// A change, or a part of one, in the encoding of its system.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Change {
+    /// Its place in the history. The parts of one change have the same position and time.
+    pub position: u64,
+    /// When it took effect. A greater position never has an earlier time.
+    pub time: Moment,
+    /// What has changed.
+    pub bytes: Vec<u8>,
+}
+
+impl Moment {
+    /// Returns the time of this machine's clock.
+    pub fn now() -> Moment {
+        let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        Moment(since.as_micros() as u64)
+    }
+
+    /// Returns the moment that many microseconds after the start of 1970.
+    pub const fn from_micros(micros: u64) -> Moment {
+        Moment(micros)
+    }
+
+    /// Returns the microseconds since 1970.
+    pub const fn micros(self) -> u64 {
+        self.0
+    }
+
+    /// Returns the time from an earlier moment to this one, or zero.
+    pub fn since(self, earlier: Moment) -> Duration {
+        Duration::from_micros(self.0.saturating_sub(earlier.0))
+    }
+
+    /// Returns the moment that long before this one.
+    pub fn before(self, span: Duration) -> Moment {
+        Moment(self.0.saturating_sub(span.as_micros().try_into().unwrap_or(u64::MAX)))
+    }
+}
+
+impl fmt::Display for Moment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.0)
+    }
+}
+
+impl Mark {
+    /// Returns a mark.
+    pub const fn new(history: u64, position: u64, time: Moment) -> Mark {
+        Mark { history, position, time }
+    }
+}
+
+impl Change {
+    /// Returns a change.
+    pub const fn new(position: u64, time: Moment, bytes: Vec<u8>) -> Change {
+        Change { position, time, bytes }
+    }
+}
