@@ -127,3 +127,15 @@ groups:
         annotations:
           summary: >-
             Unstable writes of NFS have failed, and their clients must retry them. Check GFS.
+      - alert: SynodBackupTooOld
+        expr: synod_backup_age_seconds > 1.5 * synod_backup_interval_seconds
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The last good backup is too old. /health of the backup's process has the reason.
+      - alert: SynodBackupChangesLate
+        expr: synod_backup_changes_age_seconds > 30
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Recent changes have not reached the repository. Read the log of the backup.

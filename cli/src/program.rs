@@ -28,7 +28,10 @@ Start here:
 ";
 
 /// The commands of the store that [`StoreCommand`] lacks. `synod-etcd` parses and runs them.
-const MORE_STORE_COMMANDS: [&str; 3] = ["backup", "drill", "engines"];
+const MORE_STORE_COMMANDS: [&str; 4] = ["backup", "drill", "engines", "repository"];
+
+/// The command of the store that has further flags in `synod-etcd`.
+const RESTORE: &str = "restore";
 
 /// Distributed systems as deterministic state machines: checked, simulated, explained and served.
 #[derive(Parser)]
@@ -89,7 +92,7 @@ pub fn main() -> ExitCode {
     let first = arguments.get(1).and_then(|command| command.to_str()).unwrap_or_default();
     match first {
         "serve" => return synod_etcd::serve(&arguments[2..]),
-        name if name == "up" || MORE_STORE_COMMANDS.contains(&name) => {
+        name if name == "up" || name == RESTORE || MORE_STORE_COMMANDS.contains(&name) => {
             return synod_etcd::run("synod", &arguments[1..]);
         }
         "etcd" => return synod_etcd::run("synod etcd", &arguments[2..]),
@@ -126,7 +129,9 @@ pub fn main() -> ExitCode {
 fn command_line() -> clap::Command {
     let store = synod_etcd::command_line();
     let more = store.get_subcommands().filter(|it| MORE_STORE_COMMANDS.contains(&it.get_name()));
-    SERVERS.add_flags(Program::command()).subcommands(more.cloned())
+    let restore = store.find_subcommand(RESTORE).expect("The store has backups.").clone();
+    let program = SERVERS.add_flags(Program::command());
+    program.mut_subcommand(RESTORE, |_| restore).subcommands(more.cloned())
 }
 
 /// Adds the commands to try first, the installed systems and the exit codes to the help.

@@ -42,6 +42,31 @@ pub fn parse_matches(command: Command, arguments: Vec<OsString>) -> ArgMatches {
     name::in_help(command).try_get_matches_from(arguments).unwrap_or_else(|error| exit_with(&error))
 }
 
+/// Returns those of some flags that the command line has, as arguments of another command.
+#[cfg(feature = "serve")]
+pub(crate) fn given_flags<'a>(
+    flags: impl Iterator<Item = &'a clap::Arg>,
+    matches: &ArgMatches,
+) -> Result<Vec<String>, Failure> {
+    let mut arguments = Vec::new();
+    for flag in flags {
+        let id = flag.get_id().as_str();
+        if matches.value_source(id) != Some(clap::parser::ValueSource::CommandLine) {
+            continue;
+        }
+        let name = flag.get_long().expect("Every flag of a system has a long name.");
+        if !flag.get_action().takes_values() {
+            arguments.push(format!("--{name}"));
+            continue;
+        }
+        for value in matches.get_raw(id).into_iter().flatten() {
+            let invalid = || Failure::new(format!("the value of --{name} must be UTF-8"));
+            arguments.push(format!("--{name}={}", value.to_str().ok_or_else(invalid)?));
+        }
+    }
+    Ok(arguments)
+}
+
 /// Prints the error of a command, if there is one, and returns the exit code.
 pub fn finish(result: Result<(), Failure>, as_json: bool) -> ExitCode {
     if let Some(failure) = result.as_ref().err().filter(|failure| !failure.is_silent()) {

@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::file;
 
 /// The subdirectory that has the files of a backup of ZooKeeper, and the start of its snapshot.
-const ZOOKEEPER_DIRECTORY: &str = "version-2";
+pub const ZOOKEEPER_DIRECTORY: &str = "version-2";
 const ZOOKEEPER_MAGIC: &[u8] = b"ZKSN";
 
 /// Checks that a path is not the backup of another system. The caller reports any other fault.

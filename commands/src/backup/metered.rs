@@ -25,7 +25,7 @@ impl MeteredFile {
         }
     }
 
-    pub(super) fn new(file: File, verb: &'static str) -> io::Result<MeteredFile> {
+    pub(crate) fn new(file: File, verb: &'static str) -> io::Result<MeteredFile> {
         let total = file.metadata()?.len();
         Ok(MeteredFile { file, line: Some(ProgressLine::new()), verb, done: 0, total })
     }

@@ -9,11 +9,8 @@ mod failover;
 mod feed;
 mod flags;
 mod foreign;
-#[cfg(feature = "progress")]
 mod metered;
-#[cfg(feature = "progress")]
 mod restore;
-#[cfg(feature = "progress")]
 mod save;
 mod stop;
 mod summary;
@@ -22,12 +19,10 @@ pub use copy::{DataCopy, partial_directory};
 pub use failover::fail_over;
 pub use feed::{Feed, FeedError, Recording, Replay};
 pub use flags::{BackupFlags, DataFlag, RestoreFlags};
+pub(crate) use foreign::ZOOKEEPER_DIRECTORY;
 pub use foreign::refuse_foreign;
-#[cfg(feature = "progress")]
 pub use metered::MeteredFile;
-#[cfg(feature = "progress")]
 pub use restore::Input;
-#[cfg(feature = "progress")]
 pub use save::Output;
 pub use stop::check_interrupt;
 pub use summary::Summary;

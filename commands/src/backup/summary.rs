@@ -58,19 +58,25 @@ impl Summary {
     /// # Errors
     /// Fails if something was left out.
     pub fn print(self, system: &str, file: &Path, as_json: bool) -> Result<(), Failure> {
-        let Summary { text, warnings, omission, mut fields } = self;
-        for warning in &warnings {
+        for warning in &self.warnings {
             print_notice(format_args!("WARNING about the backup: {warning}"));
         }
         if !as_json {
-            print_line(text);
-            return omission.map_or(Ok(()), |why| Err(Failure::new(why)));
+            print_line(self.text);
+            return self.omission.map_or(Ok(()), |why| Err(Failure::new(why)));
         }
+        let is_complete = self.omission.is_none();
+        print_json(&self.into_fields(system, &file.to_string_lossy()))?;
+        if is_complete { Ok(()) } else { Err(Failure::verdict(UNKNOWN)) }
+    }
+
+    /// Returns the fields of its JSON.
+    pub(crate) fn into_fields(self, system: &str, file: &str) -> Map<String, Value> {
+        let Summary { warnings, omission, mut fields, .. } = self;
         fields.insert("system".into(), system.into());
-        fields.insert("file".into(), file.to_string_lossy().into());
+        fields.insert("file".into(), file.into());
         fields.insert("warnings".into(), warnings.into());
-        let Some(why) = omission else { return print_json(&fields) };
-        fields.insert("error".into(), why.into());
-        print_json(&fields).and(Err(Failure::verdict(UNKNOWN)))
+        fields.extend(omission.map(|why| ("error".into(), why.into())));
+        fields
     }
 }

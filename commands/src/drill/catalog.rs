@@ -46,6 +46,11 @@ pub enum Procedure {
     FailingReads,
     /// Run mixed load and faults for --soak-seconds; memory, disk and descriptors must stay level
     Soak,
+    /// Restore the file of --backup into one new node
+    Restore,
+    /// Back up a bank continuously under faults, drop its accounts, lose all nodes, and restore the
+    /// second before the mistake
+    Undo,
 }
 
 impl Procedure {
@@ -62,6 +67,8 @@ impl Procedure {
                 | PassingErrors
                 | FailingReads
                 | Soak
+                | Restore
+                | Undo
         )
     }
 }

@@ -19,7 +19,7 @@ use super::audit::Audit;
 use super::ledger::Ledger;
 use super::links::{Condition, Link};
 use super::load::{Load, Progress, Writer};
-use super::records::{RecordError, Scrape, block_on, request, scrape};
+use super::records::{Connector, RecordError, Scrape, block_on, request, scrape};
 use super::runbook::{Departure, Design, Machine, Runbook, Start};
 use super::shell::{Job, POLL_INTERVAL, Shell, at, path_flag};
 use super::slots::SlotConnector;
@@ -112,11 +112,7 @@ impl<'a> Cluster<'a> {
 
     /// Starts a new cluster, empty or from a backup, and puts it under load.
     pub fn found(&mut self, backup: Option<&str>) -> Step {
-        assert!(self.machines.is_empty(), "The last cluster must be destroyed first.");
-        let surroundings = self.shell.path(SURROUNDINGS);
-        node::private::create_dir_all(&surroundings).map_err(at(&surroundings))?;
-        self.runbook.set_up(&surroundings)?;
-        self.number = RandomState::new().hash_one(self.number) | 1;
+        self.set_up()?;
         let founders = FOUNDERS.map(|_| self.add_machine());
         if self.has_proxies {
             let pairs = founders.into_iter().flat_map(|from| founders.map(|to| (from, to)));
@@ -135,6 +131,22 @@ impl<'a> Cluster<'a> {
         }
         self.writers = FOUNDERS.map(|node| (node, self.writer(node))).into();
         self.await_writes()
+    }
+
+    /// Starts a cluster of one node from a backup, without load.
+    pub fn found_alone(&mut self, backup: &str) -> Step {
+        self.set_up()?;
+        let node = self.add_machine();
+        let start = Start { backup: Some(backup.into()), ..self.usual_start(node) };
+        self.running.insert(node, self.spawn(&start, &[])?);
+        self.await_ready()?;
+        self.runbook.restore(&self.shell, &start.node, backup)?;
+        self.watch()
+    }
+
+    /// Replaces the client, before the first cluster is founded.
+    pub fn use_client(&mut self, connector: Connector) {
+        Arc::get_mut(&mut self.load).expect("No client runs yet.").connector = connector;
     }
 
     /// Kills all nodes and what they stand on, and deletes their data.
@@ -160,7 +172,7 @@ impl<'a> Cluster<'a> {
         Start {
             node: self.machine(node),
             cluster: self.number,
-            founders: FOUNDERS.map(|founder| self.machine(founder)).into(),
+            founders: self.machines.iter().take(FOUNDERS.len()).cloned().collect(),
             others: others.map(|member| self.machine(*member)).collect(),
             backup: None,
             rejoins: self.rejoined.contains(&node),
@@ -426,6 +438,14 @@ impl<'a> Cluster<'a> {
         self.writers.clear();
         self.check()?;
         self.await_health()
+    }
+
+    fn set_up(&mut self) -> Step {
+        assert!(self.machines.is_empty(), "The last cluster must be destroyed first.");
+        let surroundings = self.shell.path(SURROUNDINGS);
+        node::private::create_dir_all(&surroundings).map_err(at(&surroundings))?;
+        self.number = RandomState::new().hash_one(self.number) | 1;
+        self.runbook.set_up(&surroundings)
     }
 
     fn add_machine(&mut self) -> NodeId {

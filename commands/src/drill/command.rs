@@ -56,6 +56,9 @@ pub struct Drill {
     step_timeout: u64,
     #[command(flatten)]
     soak: SoakFlags,
+    /// The backup of the procedure restore
+    #[arg(long, value_name = "FILE")]
+    backup: Option<PathBuf>,
     /// How many procedures run at the same time
     #[arg(long, value_name = "COUNT", default_value_t = 1,
         value_parser = value_parser!(u8).range(1..))]
@@ -126,6 +129,10 @@ impl Drill {
                 "the procedure upgrade and --upgrade-from need each other: give both or none",
             ));
         }
+        if chosen.contains(&Procedure::Restore) != self.backup.is_some() {
+            let why = "the procedure restore and --backup need each other: give both or none";
+            return Err(Failure::new(why));
+        }
         self.soak.check(chosen.contains(&Procedure::Soak))?;
         Ok(chosen)
     }
@@ -178,7 +185,9 @@ impl Drill {
         };
         let mut cluster = Cluster::new(shell, runbook, self.writes);
         cluster.has_other_release = self.program.is_some() || procedure == Procedure::Upgrade;
-        let reason = procedures::perform(procedure, &mut cluster, &program, &self.soak).err();
+        let backup = self.backup.as_deref();
+        let reason =
+            procedures::perform(procedure, &mut cluster, &program, &self.soak, backup).err();
         cluster.shell.note(reason.as_deref().unwrap_or("passed"));
         Ok(Outcome {
             name: procedure.to_string(),

@@ -39,6 +39,8 @@ pub fn exemption(procedure: Procedure, runbook: &dyn Runbook) -> Option<&'static
         {
             Some("the drill has no client for its large values")
         }
+        Procedure::Restore => runbook.exemption(Procedure::Backup),
+        Procedure::Undo if runbook.bank().is_none() => Some("it has no continuous backups"),
         _ => None,
     }
 }

@@ -73,7 +73,12 @@ impl Ledger {
 
     /// Makes all records so far those of another cluster.
     pub fn disown(&mut self) {
-        self.0.fill(Expectation::Absent);
+        self.disown_from(0);
+    }
+
+    /// Makes the records from a number on those of another cluster.
+    pub fn disown_from(&mut self, first: usize) {
+        self.0[first..].fill(Expectation::Absent);
     }
 
     /// Judges the answers of named nodes. Each says for all `numbers` whether it has the record.

@@ -6,6 +6,7 @@
 //!   impairments  those of the faults that leave a majority healthy
 //!   shortages    those in which nodes lack bandwidth, time, descriptors or a working disk
 //!   soak/        mixed load and faults for a long time   ── Slots: a system's second client
+//!   restoration  those that prove a backup or a moment    ── Bank: its third client
 //!   alerts       the conditions of the shipped alert rules
 //!   cluster      starts, stops and probes the nodes      ── Runbook: a system's command lines
 //!   load, audit  write numbered records, and read them   ── Records: a system's client
@@ -14,6 +15,7 @@
 
 mod alerts;
 mod audit;
+mod bank;
 mod catalog;
 mod cluster;
 mod command;
@@ -24,6 +26,7 @@ mod load;
 mod procedures;
 mod records;
 mod report;
+mod restoration;
 mod runbook;
 mod shell;
 mod shortages;
@@ -31,6 +34,7 @@ mod slots;
 mod soak;
 mod workers;
 
+pub use bank::{Bank, BankConnector, Transfer};
 pub use catalog::Procedure;
 pub use command::Drill;
 pub use records::{Connector, RecordError, Records, post};

@@ -19,7 +19,7 @@ use super::cluster::{Cluster, FOUNDERS, Step, at_gate, others};
 use super::runbook::{Design, Machine, Start};
 use super::shell::at;
 use super::soak::SoakFlags;
-use super::{impairments, shortages, soak};
+use super::{impairments, restoration, shortages, soak};
 
 const FIRST: NodeId = FOUNDERS[0];
 const SECOND: NodeId = FOUNDERS[1];
@@ -37,7 +37,13 @@ pub fn perform(
     cluster: &mut Cluster<'_>,
     program: &Path,
     soak_flags: &SoakFlags,
+    backup: Option<&Path>,
 ) -> Step {
+    match (procedure, backup) {
+        (Procedure::Restore, Some(file)) => return restoration::restore(cluster, file),
+        (Procedure::Undo, _) => return restoration::undo(cluster),
+        _ => {}
+    }
     use Procedure::{CutLink, FullDisks, NarrowLink, PassingErrors, SlowDisk, Soak, WrongClock};
     cluster.has_gates =
         matches!(procedure, FullDisks | WrongClock | SlowDisk | PassingErrors | Soak);
@@ -66,6 +72,7 @@ pub fn perform(
         Procedure::PassingErrors => shortages::passing_errors(cluster),
         Procedure::FailingReads => shortages::failing_reads(cluster),
         Procedure::Soak => soak::perform(cluster, soak_flags),
+        Procedure::Restore | Procedure::Undo => unreachable!("They found their own clusters."),
     }?;
     cluster.finish()
 }

@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
+use super::bank::BankConnector;
 use super::catalog::Procedure;
 use super::records::Connector;
 use super::shell::Shell;
@@ -93,6 +94,17 @@ pub trait Runbook {
 
     /// Writes a backup through a running node.
     fn back_up(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String>;
+
+    /// Returns its client for transfers, if it has continuous backups.
+    fn bank(&self) -> Option<BankConnector> {
+        None
+    }
+
+    /// Returns the flags with which a continuous backup reaches these nodes.
+    fn feed_flags(&self, nodes: &[Machine]) -> Vec<String> {
+        let addresses = Vec::from_iter(nodes.iter().map(|node| node.clients().to_string()));
+        vec![format!("--endpoints={}", addresses.join(","))]
+    }
 
     /// Restores a backup into a new, running cluster. A system that restores into directories uses
     /// [`Start::backup`] instead.

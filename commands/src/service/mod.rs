@@ -5,6 +5,7 @@
 //! | [`program`] | the trait `Service`, and the commands that every program has |
 //! | [`servers`] | the start of a command that runs until it is stopped |
 //! | [`settings`], [`flag_file`], [`config`] | files and variables as flags, and `config check` |
+//! | `repository` | backups in a directory or a bucket, on a schedule, and through pipes |
 //! | [`log`], [`export`] | events and spans |
 //! | [`lifetime`], [`stop`], [`systemd`] | readiness, and requests to stop |
 //! | [`ports`], [`open_files`], [`memory`], [`preflight`] | what a server takes from its machine |
@@ -22,6 +23,7 @@ pub mod peer_token;
 pub mod ports;
 pub mod preflight;
 pub mod program;
+mod repository;
 pub mod servers;
 pub mod settings;
 pub mod stop;

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::config::Config;
+use super::repository::{self, Host};
 use super::servers::Servers;
 use super::without_lab;
 use crate::backup::{Feed, Replay};
@@ -84,7 +85,7 @@ pub fn run_as<S: Service>(program: clap::Command, arguments: Vec<OsString>) -> E
 
 /// Returns the commands and flags of a service.
 pub fn command_line<S: Service>() -> clap::Command {
-    let mut program = Program::<S>::command();
+    let mut program = repository::add_flags(Program::<S>::command(), S::REPLAY.is_some());
     #[cfg(feature = "completions")]
     if S::HAS_TOOLS {
         program = super::tools::add(program, S::HAS_LAB);
@@ -107,6 +108,15 @@ fn run<S: Service>(matches: &ArgMatches) -> Result<(), Failure> {
         return read::<Config>(given)?.run(&S::SERVERS, command_line::<S>(), |server, warnings| {
             read::<S>(server)?.check(warnings)
         });
+    }
+    let host = Host {
+        system: S::SERVERS.system(),
+        program: &command_line::<S>(),
+        replay: S::REPLAY,
+        feed: &|| read::<Program<S>>(matches)?.command.into_feed(),
+    };
+    if let Some(result) = host.run(name, given) {
+        return result;
     }
     #[cfg(feature = "completions")]
     if !S::has_subcommand(name) {

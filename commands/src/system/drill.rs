@@ -11,7 +11,8 @@ use super::definition::{Replication, Surroundings, System};
 use super::drill_profile::{BackupFlags, DrillProfile};
 use super::node_flags::NodeFlags;
 use crate::drill::{
-    self, Connector, Departure, Design, Machine, Procedure, Runbook, Shell, SlotConnector, Start,
+    self, BankConnector, Connector, Departure, Design, Machine, Procedure, Runbook, Shell,
+    SlotConnector, Start,
 };
 use crate::failure::Failure;
 
@@ -158,6 +159,15 @@ impl Runbook for SystemRunbook<'_> {
         shell.run(&self.addressed(["backup", file, self.backup_flags()?.from], node)?)
     }
 
+    fn bank(&self) -> Option<BankConnector> {
+        self.profile.bank
+    }
+
+    fn feed_flags(&self, nodes: &[Machine]) -> Vec<String> {
+        let flags = self.backup_flags().expect("A system with a bank has backups.");
+        self.addresses(flags, flags.from, nodes)
+    }
+
     fn restore(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String> {
         shell.run(&self.addressed(["restore", file, self.backup_flags()?.into], node)?)
     }
@@ -177,19 +187,25 @@ impl SystemRunbook<'_> {
         self.profile.backup.as_ref().ok_or(NO_BACKUPS)
     }
 
-    /// Completes `backup` or `restore` with the address of a node, and with the credentials.
-    fn addressed(&self, words: [&str; 3], node: &Machine) -> Result<Vec<String>, String> {
-        let mut command = Vec::from(words.map(String::from));
-        if self.backup_flags()?.uses_peer_port {
-            command.push(node.peers().to_string());
-            command.extend(self.peer_flags());
-        } else {
-            command.push(node.clients().to_string());
+    /// Returns a flag with the addresses of nodes, and the credentials that they need.
+    fn addresses(&self, backups: &BackupFlags, flag: &str, nodes: &[Machine]) -> Vec<String> {
+        let port = if backups.uses_peer_port { Machine::peers } else { Machine::clients };
+        let addresses = Vec::from_iter(nodes.iter().map(|node| port(node).to_string()));
+        let mut flags = vec![flag.into(), addresses.join(",")];
+        if backups.uses_peer_port {
+            flags.extend(self.peer_flags());
         }
         if let Some(flag) = self.profile.secret_flag {
-            command.extend(self.value_of(flag).map(|file| format!("{flag}={file}")));
+            flags.extend(self.value_of(flag).map(|file| format!("{flag}={file}")));
         }
-        Ok(command)
+        flags
+    }
+
+    /// Completes `backup` or `restore` with the address of a node, and with the credentials.
+    fn addressed(&self, words: [&str; 3], node: &Machine) -> Result<Vec<String>, String> {
+        let [command, file, flag] = words;
+        let flags = self.addresses(self.backup_flags()?, flag, std::slice::from_ref(node));
+        Ok([vec![command.into(), file.into()], flags].concat())
     }
 
     fn node_flags(&self) -> impl Iterator<Item = &String> {

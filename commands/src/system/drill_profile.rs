@@ -7,13 +7,16 @@ use std::num::NonZeroU64;
 use serde_json::Value;
 
 use super::client::{Call, CallError, Client};
-use crate::drill::{Connector, Procedure, RecordError, Records, SlotConnector, Slots};
+use crate::drill::{
+    Bank, BankConnector, Connector, Procedure, RecordError, Records, SlotConnector, Slots,
+};
 
 /// The ways in which operating a system differs from operating the others.
 #[must_use]
 pub struct DrillProfile {
     pub(super) connector: Connector,
     pub(super) slots: Option<SlotConnector>,
+    pub(super) bank: Option<BankConnector>,
     pub(super) uncached_flags: Option<&'static [&'static str]>,
     pub(super) exemptions: Vec<(Procedure, &'static str)>,
     pub(super) backup: Option<BackupFlags>,
@@ -44,6 +47,7 @@ impl DrillProfile {
         DrillProfile {
             connector: Connector::of::<R>(),
             slots: None,
+            bank: None,
             uncached_flags: None,
             exemptions: Vec::new(),
             backup: None,
@@ -59,6 +63,11 @@ impl DrillProfile {
     /// Names its client for large values.
     pub fn with_slots<S: Slots>(self) -> DrillProfile {
         DrillProfile { slots: Some(SlotConnector::of::<S>()), ..self }
+    }
+
+    /// Names its client for transfers, and so says that it has continuous backups.
+    pub fn with_bank<B: Bank>(self) -> DrillProfile {
+        DrillProfile { bank: Some(BankConnector::of::<B>()), ..self }
     }
 
     /// Names the flags of `serve` with which it reads large values from its data files.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, value_parser};
 use node::Timing;
 
@@ -11,6 +10,7 @@ use super::offered::{Offered, VotersFlag};
 use super::peer_tls::PeerTls;
 use super::security::SecurityFlags;
 use crate::failure::Failure;
+use crate::program::given_flags;
 use crate::service::export::ExportFlags;
 use crate::service::open_files;
 
@@ -79,22 +79,6 @@ impl<S: System> NodeFlags<S> {
 
     /// Returns those of these flags that a command line has, as arguments of `serve`.
     pub fn arguments(matches: &ArgMatches) -> Result<Vec<String>, Failure> {
-        let mut arguments = Vec::new();
-        for flag in Self::augment_args(Command::new("serve")).get_arguments() {
-            let id = flag.get_id().as_str();
-            if matches.value_source(id) != Some(ValueSource::CommandLine) {
-                continue;
-            }
-            let name = flag.get_long().expect("Every flag of a system has a long name.");
-            if !flag.get_action().takes_values() {
-                arguments.push(format!("--{name}"));
-                continue;
-            }
-            for value in matches.get_raw(id).into_iter().flatten() {
-                let invalid = || Failure::new(format!("the value of --{name} must be UTF-8"));
-                arguments.push(format!("--{name}={}", value.to_str().ok_or_else(invalid)?));
-            }
-        }
-        Ok(arguments)
+        given_flags(Self::augment_args(Command::new("serve")).get_arguments(), matches)
     }
 }

@@ -1,14 +1,17 @@
 //! Places in the history of a cluster, and the changes between them.
 
 use std::fmt;
+use std::str::FromStr;
 use std::time::{Duration, SystemTime};
 
+use serde::{Deserialize, Serialize};
+
 /// A time, in microseconds since 1970.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Moment(u64);
 
 /// A state that a cluster has had.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Mark {
     /// A number that no other cluster has. It changes when a cluster gives up a part of its past,
@@ -62,7 +65,21 @@ impl Moment {
 
 impl fmt::Display for Moment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
+        let time = self.0.try_into().ok().and_then(|it| jiff::Timestamp::from_microsecond(it).ok());
+        write!(f, "{}", time.unwrap_or(jiff::Timestamp::MAX))
+    }
+}
+
+impl FromStr for Moment {
+    type Err = &'static str;
+
+    /// Reads the notation of RFC 3339 or of PostgreSQL.
+    fn from_str(text: &str) -> Result<Moment, &'static str> {
+        let time = text.trim().parse::<jiff::Timestamp>().ok();
+        time.and_then(|time| time.as_microsecond().try_into().ok()).map(Moment).ok_or(
+            "write a date and a time with its zone, such as 2027-03-01T14:30:05Z or \
+             '2027-03-01 15:30:05.25+01'",
+        )
     }
 }
 

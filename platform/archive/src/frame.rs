@@ -20,6 +20,14 @@ pub enum Kind {
     End = 3,
 }
 
+impl Kind {
+    /// Returns the kind with this number.
+    pub fn from_number(number: u8) -> io::Result<Kind> {
+        let kinds = [Kind::Part, Kind::Record, Kind::End];
+        kinds.into_iter().find(|kind| *kind as u8 == number).ok_or_else(damaged)
+    }
+}
+
 /// Writes a frame, and advances the checksum.
 pub fn write(out: &mut dyn Write, checksum: &mut u32, kind: Kind, bytes: &[u8]) -> io::Result<()> {
     assert!(bytes.len() <= MAX_FRAME_BYTES, "No reader would accept this frame.");
@@ -38,6 +46,5 @@ pub fn read(source: &mut Source<impl Read>) -> io::Result<(Kind, Vec<u8>)> {
     let checksum = u32::from_le_bytes(source.array()?);
     let bytes = source.bytes(u32::from_le_bytes(length), MAX_FRAME_BYTES)?;
     source.verify(&[&head, &bytes], checksum)?;
-    let kind = [Kind::Part, Kind::Record, Kind::End].into_iter().find(|it| *it as u8 == number);
-    Ok((kind.ok_or_else(damaged)?, bytes))
+    Ok((Kind::from_number(number)?, bytes))
 }

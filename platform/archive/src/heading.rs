@@ -9,17 +9,18 @@ use crate::source::damaged;
 /// The number of bytes at the start of a file that identify it.
 pub const HEADING_BYTES: usize = 64;
 
-const MAGIC: &str = "synod archive ";
+pub const MAGIC: &str = "synod archive ";
 
 /// The version of the container. Every version keeps the first line.
 const VERSION: u64 = 1;
 
 /// The backups that keep a format of their own, each with the offset and the bytes of its mark.
-const OTHER_FORMATS: [(&str, usize, &[u8]); 4] = [
+const OTHER_FORMATS: [(&str, usize, &[u8]); 5] = [
     ("bayou", 0, b"synod-bayou transfer "),
     ("etcd", 0, b"SYNODBAK"),
     ("etcd", 16, b"\xed\xda\x0c\xed"),
     ("zookeeper", 0, b"ZKSN"),
+    ("zookeeper", 0, b"version-2"),
 ];
 
 /// The start of a file that a reader accepts.

@@ -13,6 +13,9 @@
 //! length costs no more memory than that.
 //!
 //! A [`Reader`] also returns the records of the files that systems wrote without this container.
+//!
+//! With the feature `repository`, the crate also keeps backups of any format in a directory or a
+//! bucket.
 
 mod change;
 mod format;
@@ -20,6 +23,8 @@ mod frame;
 mod heading;
 mod legacy;
 mod reader;
+#[cfg(feature = "repository")]
+pub mod repository;
 mod source;
 mod writer;
 

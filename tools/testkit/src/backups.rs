@@ -55,6 +55,23 @@ pub fn back_up_directory(program: &str, data: &Path, backup: &Path, flags: &str)
     result
 }
 
+/// Sends a backup with these flags through a pipe, and through a repository. `restore --check`
+/// must find a count in both.
+pub fn check_pipe_and_repository(program: &str, flags: &str, (field, count): (&str, &Value)) {
+    let directory = tempfile::tempdir().unwrap();
+    let place = directory.path().join("repository");
+    for line in [
+        format!(r#""$0" backup - {flags} | "$0" restore - --check"#),
+        format!(
+            r#""$0" backup --repository "$1" {flags} >&2; "$0" restore --repository "$1" --check"#
+        ),
+    ] {
+        assert_eq!(&run(program, &place, &line, 0)[field], count, "{line}");
+    }
+    let verified = run(program, &place, r#""$0" repository verify "$1""#, 0);
+    assert_eq!(verified["backups"], 1, "{verified}");
+}
+
 /// Runs a line of a shell with `--json`. `$0` is the program, and `$1` the file.
 fn run(program: &str, file: &Path, line: &str, code: i32) -> Value {
     let line = format!("{line} --json");

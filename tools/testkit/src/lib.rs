@@ -18,13 +18,13 @@ mod running;
 
 use std::time::{Duration, Instant};
 
-pub use backups::{back_up_directory, check_kept_backups};
+pub use backups::{back_up_directory, check_kept_backups, check_pipe_and_repository};
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use collector::Collector;
 pub use console::{check_counts_only_clients, wait_for_console};
 pub use event::{Event, Source};
-pub use http::request_json;
+pub use http::{request_json, request_text};
 pub use installation::Installation;
 pub use running::Running;
 

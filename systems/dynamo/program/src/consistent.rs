@@ -95,7 +95,7 @@ impl System for Consistent {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Dynamo::drill()
+        Dynamo::drill().map(DrillProfile::with_bank::<crate::drill::Accounts>)
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use commands::drill::{RecordError, Records, Slots};
+use commands::drill::{Bank, RecordError, Records, Slots, Transfer};
 use commands::system::{Client, KeyRecords};
 
 use crate::client::Connection;
@@ -66,6 +66,54 @@ impl Slots for Connection {
             Reply::Bulk(value) => Ok(Some(String::from_utf8_lossy(&value).into())),
             other => Err(RecordError::Invalid(format!("{other} for a GET"))),
         }
+    }
+}
+
+/// A client whose transfers are transactions.
+pub struct Accounts(Connection);
+
+impl Records for Accounts {
+    async fn open(node: SocketAddr) -> io::Result<Accounts> {
+        Connection::connect(node).await.map(Accounts)
+    }
+
+    async fn insert(&mut self, number: u64) -> Result<(), RecordError> {
+        let Transfer { from, to, amount, .. } = Transfer::of(number);
+        let commands = [
+            "MULTI".into(),
+            format!("HINCRBY accounts {from} -{amount}"),
+            format!("HINCRBY accounts {to} {amount}"),
+            format!("SET transfer-{number} done"),
+            "EXEC".into(),
+        ];
+        for command in &commands {
+            self.0.send(&Vec::from_iter(command.split(' ').map(str::as_bytes)));
+        }
+        for _ in &commands {
+            self.0.reply().await?;
+        }
+        Ok(())
+    }
+
+    async fn has(&mut self, number: u64) -> Result<bool, RecordError> {
+        self.0.send(&[b"EXISTS", format!("transfer-{number}").as_bytes()]);
+        Ok(self.0.reply().await? == Reply::Integer(1))
+    }
+}
+
+impl Bank for Accounts {
+    async fn balance(&mut self, account: u64) -> Result<i64, RecordError> {
+        self.0.send(&[b"HINCRBY", b"accounts", account.to_string().as_bytes(), b"0"]);
+        match self.0.reply().await? {
+            Reply::Integer(balance) => Ok(balance),
+            other => Err(RecordError::Invalid(format!("{other} for a balance"))),
+        }
+    }
+
+    async fn ruin(&mut self) -> Result<(), RecordError> {
+        self.0.send(&[b"DEL", b"accounts"]);
+        self.0.reply().await?;
+        Ok(())
     }
 }
 

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use commands::drill::{
-    Connector, Departure, Design, Machine, RecordError, Records, Runbook, Shell, SlotConnector,
-    Slots, Start, path_flag, post,
+    Bank, BankConnector, Connector, Departure, Design, Machine, RecordError, Records, Runbook,
+    Shell, SlotConnector, Slots, Start, Transfer, path_flag, post,
 };
 use serde_json::{Value, json};
 
@@ -33,11 +33,16 @@ impl Runbook for StoreRunbook {
         Some(SlotConnector::of::<Keys>())
     }
 
+    fn bank(&self) -> Option<BankConnector> {
+        Some(BankConnector::of::<Accounts>())
+    }
+
     fn prepare_start(&self, shell: &Shell, start: &Start) -> Result<Vec<String>, String> {
         if let (Some(file), Some(place)) = (&start.backup, start.founder()) {
             let data = path_flag("--data", &start.node.data);
             let cluster = format!("--cluster={:x}", start.cluster);
-            shell.run(&["restore", file, &data, &cluster, &format!("--node={place}")])?;
+            let nodes = format!("--nodes={}", start.founders.len());
+            shell.run(&["restore", file, &data, &cluster, &nodes, &format!("--node={place}")])?;
         }
         Ok(start.member_flags(Machine::clients))
     }
@@ -133,6 +138,76 @@ impl Slots for Keys {
         let value = BASE64_STANDARD.decode(value);
         let value = value.map_err(|why| RecordError::Invalid(why.to_string()))?;
         Ok(Some(String::from_utf8_lossy(&value).into()))
+    }
+}
+
+/// A client whose transfers compare the revisions of both accounts.
+struct Accounts(Keys);
+
+/// The balance of an account, and the revision of its last change.
+struct Account {
+    key: String,
+    balance: i64,
+    revision: Value,
+}
+
+impl Accounts {
+    async fn read(&self, account: u64) -> Result<Account, RecordError> {
+        let key = BASE64_STANDARD.encode(format!("account-{account}"));
+        let range = post(self.0.0, "/v3/kv/range", &json!({ "key": key })).await?;
+        let pair = &range["kvs"][0];
+        let Some(value) = pair["value"].as_str() else {
+            return Ok(Account { key, balance: 0, revision: 0.into() });
+        };
+        let balance = BASE64_STANDARD.decode(value).ok().and_then(|it| it.try_into().ok());
+        let balance = balance.ok_or_else(|| RecordError::Invalid(pair.to_string()))?;
+        Ok(Account {
+            key,
+            balance: i64::from_be_bytes(balance),
+            revision: pair["mod_revision"].clone(),
+        })
+    }
+}
+
+impl Records for Accounts {
+    async fn open(node: SocketAddr) -> io::Result<Accounts> {
+        Ok(Accounts(Keys(node)))
+    }
+
+    async fn insert(&mut self, number: u64) -> Result<(), RecordError> {
+        let Transfer { from, to, amount, .. } = Transfer::of(number);
+        let put =
+            |key: &str, value: String| json!({ "request_put": { "key": key, "value": value } });
+        loop {
+            let mut compare = Vec::new();
+            let mut success = vec![put(&key(number), key(number))];
+            for (account, change) in [(from, -amount), (to, amount)] {
+                let Account { key, balance, revision } = self.read(account).await?;
+                compare.push(json!({ "key": key, "target": "MOD", "mod_revision": revision }));
+                success.push(put(&key, BASE64_STANDARD.encode((balance + change).to_be_bytes())));
+            }
+            let transaction = json!({ "compare": compare, "success": success });
+            if post(self.0.0, "/v3/kv/txn", &transaction).await?["succeeded"] == true {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn has(&mut self, number: u64) -> Result<bool, RecordError> {
+        self.0.has(number).await
+    }
+}
+
+impl Bank for Accounts {
+    async fn balance(&mut self, account: u64) -> Result<i64, RecordError> {
+        Ok(self.read(account).await?.balance)
+    }
+
+    async fn ruin(&mut self) -> Result<(), RecordError> {
+        let [key, end] = ["account-", "account."].map(|it| BASE64_STANDARD.encode(it));
+        post(self.0.0, "/v3/kv/deleterange", &json!({ "key": key, "range_end": end }))
+            .await
+            .map(drop)
     }
 }
 

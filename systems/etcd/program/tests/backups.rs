@@ -274,6 +274,8 @@ async fn a_backup_of_a_running_or_a_killed_node_has_its_last_write() {
         let (code, text) =
             run(directory.path(), &format!("synod backup a --endpoints {endpoints}"));
         assert_eq!(code, 0, "{text}");
+        let flags = format!("--endpoints {endpoints}");
+        testkit::check_pipe_and_repository(crate::PROGRAM, &flags, ("revision", &2.into()));
         cluster.kill_all();
         testkit::back_up_directory(
             crate::PROGRAM,

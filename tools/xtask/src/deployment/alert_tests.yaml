@@ -249,3 +249,27 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SynodWritesLost", instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: synod_backup_age_seconds{instance="bad"}
+        values: 0+60x90
+      - series: synod_backup_interval_seconds{instance="bad"}
+        values: 600x90
+      - series: synod_backup_age_seconds{instance="good"}
+        values: 0+60x90
+      - series: synod_backup_interval_seconds{instance="good"}
+        values: 3600x90
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SynodBackupTooOld", instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: synod_backup_changes_age_seconds{instance="bad"}
+        values: 3x50 60+60x40
+      - series: synod_backup_changes_age_seconds{instance="good"}
+        values: 3x59 60 3x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SynodBackupChangesLate", instance="bad"}', value: 1}]

@@ -1,12 +1,14 @@
 //! Checks the metrics of running systems, and the alert rules, with `promtool`.
 
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, absolute};
+use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 
 use crate::install;
 use crate::process::{Run, command};
+use crate::systems::spanner::cluster::{TIMEOUT, get_from};
 use crate::workspace::{in_root, read, write};
 
 /// The ending of a file with one scrape.
@@ -28,10 +30,10 @@ const COMMON: [&str; 5] = [
 ];
 
 /// Checks the scrapes in a directory, and that they have every metric that a rule reads.
-pub fn check(directory: &Path) -> Result<()> {
+pub fn check(directory: &Path, prefix: &Path) -> Result<()> {
     let promtool = install::unpacked("promtool", "prometheus")?;
     in_root(&promtool, "test rules").arg(TESTS).run()?;
-    let mut all = String::new();
+    let mut all = scrape_backup(directory, prefix)?;
     for entry in fs::read_dir(directory)? {
         let file = entry?.path();
         if file.extension().is_some_and(|it| it == EXTENSION) {
@@ -42,6 +44,18 @@ pub fn check(directory: &Path) -> Result<()> {
         ensure!(own_names(&all).any(|it| it == name), "no system has {name}, which {RULES} reads");
     }
     Ok(())
+}
+
+/// Returns the metrics of a continuous backup, which needs no cluster for them.
+fn scrape_backup(directory: &Path, prefix: &Path) -> Result<String> {
+    let [admin, absent] = [ports::reserve(1), ports::reserve(1)];
+    let words = format!(
+        "backup --continuous --repository=repository --admin=127.0.0.1:{admin} \
+         --endpoints=127.0.0.1:{absent}"
+    );
+    let mut backup = command(absolute(prefix)?.join("bin/synod-etcd"), &words);
+    let mut backup = backup.current_dir(directory).stderr(Stdio::null()).start()?;
+    backup.wait_for(TIMEOUT, || get_from(admin, "/metrics"))
 }
 
 /// Checks our own metrics in a scrape, and returns them.

@@ -93,7 +93,7 @@ impl Deployment {
 pub fn run(form: Form, prefix: &Path) -> Result<()> {
     let scratch = run_isolated(form, prefix, &[])?;
     match form {
-        Form::Manifests => metrics::check(scratch.path()),
+        Form::Manifests => metrics::check(scratch.path(), prefix),
         Form::Units => Ok(()),
     }
 }

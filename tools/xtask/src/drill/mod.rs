@@ -31,7 +31,7 @@ const SYSTEMS: &[(&str, &str)] = &[
     ("bigtable", "backup"),
     ("coda", "lost-majority"),
     ("dynamo", "replace-volumes full-disks"),
-    ("etcd", "lost-majority backup"),
+    ("etcd", "lost-majority undo"),
     ("gfs", "replace-volumes lost-majority"),
     ("kerberos", "wrong-clock backup"),
     ("mapreduce", "restart"),

@@ -1,5 +1,6 @@
 //! The served systems.
 
+mod backups;
 mod bayou;
 pub mod bigtable;
 mod coda;
@@ -12,7 +13,7 @@ mod mesh;
 mod nfs;
 mod percolator;
 mod rpc;
-mod spanner;
+pub mod spanner;
 mod tracing;
 mod zookeeper;
 

@@ -73,7 +73,8 @@ fn a_backup_recreates_its_tables_in_another_database() {
     let [one, other] = ["one", "other"].map(|it| folder.path().join(it).display().to_string());
     assert!(run(&["backup", &one, &from, "--tables=t"]).unwrap().contains("Tables: 1. Rows: 41."));
     assert!(run(&["backup", &one, &from]).unwrap_err().contains("it exists"));
-    assert!(run(&["backup", "-", &from]).unwrap_err().contains("standard output"));
+    let flags = format!("{from} --tables=t");
+    testkit::check_pipe_and_repository(PROGRAM, &flags, ("rows", &41.into()));
     run(&["backup", &other, &from, "--tables=sample"]).unwrap();
 
     target.create(&[]);

@@ -4,6 +4,7 @@ mod binder;
 mod calls;
 mod drill;
 mod generate;
+mod repository;
 mod sessions;
 
 use std::process::Command;

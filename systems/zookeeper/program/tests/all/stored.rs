@@ -97,7 +97,9 @@ fn a_backup_of_a_killed_node_has_its_last_write() {
     old.kill_all();
     let directory = tempfile::tempdir().unwrap();
     let backup = directory.path().join("monday");
-    testkit::back_up_directory(PROGRAM, &old.node_data(0), &backup, "");
+    let saved = testkit::back_up_directory(PROGRAM, &old.node_data(0), &backup, "");
+    let data = format!("--data '{}'", old.node_data(0).display());
+    testkit::check_pipe_and_repository(PROGRAM, &data, ("znodes", &saved["znodes"]));
     let new = cluster(1, &["--await-import"]);
     let endpoints = format!("--endpoints={},{}", old.peer_endpoint(0), new.peer_endpoint(0));
     let (code, text) = run(&["restore", backup.to_str().unwrap(), &endpoints]);

@@ -7,6 +7,8 @@ mod cores;
 mod cql;
 mod disk;
 
+use super::backups::Kind;
+use super::backups::bench::{continuous, increments};
 use crate::measure::counts::{self, Load};
 use crate::system::System;
 
@@ -29,6 +31,8 @@ pub const SYSTEM: System = System {
         bench::CASSANDRA,
         cores::CORES,
         disk::DISK,
+        continuous(|round, samples| Kind::Dynamo.measure_continuous(round, samples)),
+        increments(|round, samples| Kind::Dynamo.measure_increments(round, samples)),
         counts::benchmark(|round, samples| {
             Load { operations: &["set", "read"], stands_on: &[] }.count(round, samples)
         }),

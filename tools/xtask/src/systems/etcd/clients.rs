@@ -53,6 +53,7 @@ pub const CHECKS: &[Check] = &[
         run: |synod| compare("users.py", synod),
     },
     Check { name: "long-txns", about: "long transactions cause no election", run: long_txns },
+    crate::systems::backups::s3::CHECK,
 ];
 
 /// Commands of etcdctl with their outputs in one line, after `key0` to `key2` are written.

@@ -21,7 +21,7 @@ const PORTS_PER_NODE: u16 = 10;
 
 /// The client port of a node, which takes the calls of the API as JSON.
 #[derive(Clone, Copy)]
-pub struct Endpoint(u16);
+pub struct Endpoint(pub u16);
 
 impl Endpoint {
     /// Returns the endpoints of a new cluster.

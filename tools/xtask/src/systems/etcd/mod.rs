@@ -9,6 +9,8 @@ mod rates;
 mod suite;
 mod upgrade;
 
+use super::backups::Kind;
+use super::backups::bench::{continuous, increments};
 use crate::measure::counts::{self, Load};
 use crate::system::System;
 
@@ -34,6 +36,8 @@ pub const SYSTEM: System = System {
         operations::STALL,
         operations::ELECTIONS,
         operations::CHECK_PERF,
+        continuous(|round, samples| Kind::Etcd.measure_continuous(round, samples)),
+        increments(|round, samples| Kind::Etcd.measure_increments(round, samples)),
         counts::benchmark(|round, samples| {
             Load { operations: &["put", "get"], stands_on: &[] }.count(round, samples)
         }),

@@ -1,4 +1,4 @@
-//! Three nodes of Spanner or Dynamo on loopback, which can be killed and started again.
+//! Three nodes of Spanner, Dynamo or etcd on loopback, which can be killed and started again.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -19,18 +19,32 @@ pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The time in which a new node must get its replicas.
 const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(900);
 
+/// How far the admin port is above that for clients.
+const ADMIN: u16 = 2;
+
 /// The nodes. Dropping it stops them.
 pub struct Cluster {
     /// The ports for clients.
     pub ports: [u16; 3],
     pub nodes: Vec<Background>,
     commands: Vec<Command>,
+    /// How far the port of the probes is above that for clients.
+    probes: u16,
     folder: TempDir,
 }
 
 impl Cluster {
     /// Starts a new cluster. `adapt` adds to the command of each node.
     pub fn start(program: &Path, adapt: impl Fn(&mut Command)) -> Result<Cluster> {
+        Cluster::start_with_probes(program, ADMIN, adapt)
+    }
+
+    /// Starts a new cluster whose probes are that far above its ports for clients.
+    pub fn start_with_probes(
+        program: &Path,
+        probes: u16,
+        adapt: impl Fn(&mut Command),
+    ) -> Result<Cluster> {
         let (first, folder) = (ports::reserve(30), tempfile::tempdir()?);
         let ports = [first, first + 10, first + 20];
         let members = ports.map(|it| format!("127.0.0.1:{it}/127.0.0.1:{}", it + 1)).join(",");
@@ -41,7 +55,7 @@ impl Cluster {
             serve
         }));
         let nodes = commands.iter_mut().map(Run::start).collect::<Result<_>>()?;
-        let mut cluster = Cluster { ports, nodes, commands, folder };
+        let mut cluster = Cluster { ports, nodes, commands, probes, folder };
         cluster.restart(&[])?;
         Ok(cluster)
     }
@@ -52,7 +66,8 @@ impl Cluster {
             self.nodes[node] = self.commands[node].start()?;
         }
         let mut all = self.nodes.iter_mut().zip(self.ports);
-        all.try_for_each(|(node, port)| node.wait_for(TIMEOUT, || get(port, "/readyz")).map(drop))
+        let probe = |port| get_from(port + self.probes, "/readyz");
+        all.try_for_each(|(node, port)| node.wait_for(TIMEOUT, || probe(port)).map(drop))
     }
 
     /// Destroys a node with its data, and waits until a new one in its place has all replicas.
@@ -101,7 +116,12 @@ impl Cluster {
 
 /// Returns a response of the admin port of the node that has this port for clients.
 fn get(port: u16, path: &str) -> Result<String> {
-    let (mut admin, mut response) = (TcpStream::connect(("127.0.0.1", port + 2))?, String::new());
+    get_from(port + ADMIN, path)
+}
+
+/// Returns a response of any port. Fails unless its status is 200.
+pub fn get_from(port: u16, path: &str) -> Result<String> {
+    let (mut admin, mut response) = (TcpStream::connect(("127.0.0.1", port))?, String::new());
     write!(admin, "GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
     admin.read_to_string(&mut response)?;
     ensure!(response.starts_with("HTTP/1.1 200"), "{response}");

@@ -2,7 +2,7 @@
 
 mod bench;
 mod checks;
-mod clients;
+pub mod clients;
 pub mod cluster;
 mod cores;
 mod disk;
@@ -11,6 +11,8 @@ mod queries;
 mod suite;
 mod tpch;
 
+use super::backups::Kind;
+use super::backups::bench::{continuous, increments};
 use crate::measure::counts::{self, Load};
 use crate::system::System;
 
@@ -32,6 +34,8 @@ pub const SYSTEM: System = System {
         bench::RANGES,
         disk::DISK,
         cores::CORES,
+        continuous(|round, samples| Kind::Spanner.measure_continuous(round, samples)),
+        increments(|round, samples| Kind::Spanner.measure_increments(round, samples)),
         counts::benchmark(|round, samples| {
             Load { operations: &["upsert", "select"], stands_on: &[] }.count(round, samples)
         }),

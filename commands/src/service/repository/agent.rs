@@ -1,0 +1,259 @@
+//! `backup --repository`: takes one backup, or follows a schedule until it is stopped.
+//!
+//! The repository says when the next backup is due, so a restart takes none early, and several
+//! agents share one schedule.
+
+use std::io;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use archive::Moment;
+use archive::repository::{Backup, Description, Increments};
+use net::Backoff;
+use node::request_queue::lock;
+
+use super::child::Child;
+use super::flags::SaveFlags;
+use super::list;
+use super::probes::{self, Job, Status};
+use super::scratch::Scratch;
+use super::shipping::{Shipping, UPLOAD_INTERVAL};
+use super::vault::Vault;
+use crate::backup::{Feed, Summary};
+use crate::cluster::top::bytes;
+use crate::failure::Failure;
+use crate::print::{print_notice, print_or_continue};
+use crate::program::asks_for_json;
+use crate::service::lifetime::Lifetime;
+use crate::watch::interrupt;
+
+/// The interval at which a waiting thread looks for work, or for a request to stop.
+const TICK: Duration = Duration::from_millis(100);
+
+/// The longest time between two looks at the repository, which notice that it is unreachable.
+const LOOK_INTERVAL: Duration = Duration::from_mins(5);
+
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), LOOK_INTERVAL);
+
+/// The time by which a backup may be ahead of this clock, and still count for the schedule.
+const CLOCK_ERROR: Duration = Duration::from_mins(15);
+
+/// Where backups come from.
+pub enum Source {
+    /// The system's own `backup`.
+    Command(Child),
+    /// The feed of a continuous backup.
+    Feed(Box<dyn Feed>),
+}
+
+/// What the threads of a backup share.
+pub struct Agent<'a> {
+    vault: &'a Vault,
+    source: &'a Source,
+    flags: &'a SaveFlags,
+    shipping: Shipping,
+    status: Arc<Mutex<Status>>,
+}
+
+impl Agent<'_> {
+    pub fn run(vault: &Vault, source: &Source, flags: &SaveFlags) -> Result<(), Failure> {
+        let status = Status::new(flags.interval().unwrap_or_default(), flags.continuous);
+        let status = Arc::new(Mutex::new(status));
+        let agent = Agent { vault, source, flags, shipping: Shipping::default(), status };
+        match (flags.admin, flags.interval()) {
+            (Some(_), None) => return Err(Failure::new("--admin needs --every or --continuous")),
+            (Some(address), _) => probes::listen(address, vault.system, &agent.status)?,
+            (None, _) => {}
+        }
+        let lifetime = Lifetime::begin(false)?;
+        lifetime.report_ready();
+        thread::spawn(move || {
+            lifetime.block_until_stop();
+            interrupt().store(true, Ordering::Relaxed);
+        });
+        let result = match flags.interval() {
+            Some(interval) => agent.follow_schedule(interval),
+            None => agent.take().and_then(|backup| agent.accept(&backup)),
+        };
+        result.map_err(|why| Failure::new(format!("cannot save to {}: {why}", vault.name())))
+    }
+
+    fn follow_schedule(&self, interval: Duration) -> io::Result<()> {
+        let Source::Feed(feed) = self.source else {
+            self.repeat_backups(interval);
+            return Ok(());
+        };
+        let repository = &self.vault.repository;
+        let backups = repository.catalog()?.usable;
+        let last_base = backups.iter().rfind(|backup| backup.description.mark.is_some());
+        let windows =
+            repository.windows(last_base.map(std::slice::from_ref).unwrap_or_default())?;
+        windows.iter().filter_map(|window| window.end).for_each(|end| self.shipping.resume(end));
+        thread::scope(|scope| {
+            scope.spawn(|| self.repeat_reads(&**feed));
+            scope.spawn(|| self.repeat_uploads());
+            self.repeat_backups(interval);
+        });
+        // The cluster may be stopping too, but what was read must not be lost.
+        _ = self.shipping.read(&**feed);
+        while self.shipping.upload(repository)? {}
+        Ok(())
+    }
+
+    fn repeat_reads(&self, feed: &dyn Feed) {
+        while !is_stopping() {
+            let began = Instant::now();
+            self.note(Job::ReadChanges, self.shipping.read(feed));
+            pause(feed.interval().saturating_sub(began.elapsed()), || false);
+        }
+    }
+
+    fn repeat_uploads(&self) {
+        while !is_stopping() {
+            let began = Instant::now();
+            let uploaded = self.shipping.upload(&self.vault.repository);
+            if let Some(time) = self.shipping.restorable() {
+                lock(&self.status).last_change = Some(time);
+            }
+            if matches!(uploaded, Ok(false)) {
+                thread::sleep(TICK);
+                continue;
+            }
+            self.note(Job::StoreChanges, uploaded.map(drop));
+            pause(UPLOAD_INTERVAL.saturating_sub(began.elapsed()), || false);
+        }
+    }
+
+    fn repeat_backups(&self, interval: Duration) {
+        let mut backoff = BACKOFF;
+        let mut accepted = None;
+        while !is_stopping() {
+            let began = Instant::now();
+            let mut next = Duration::ZERO;
+            let result = self.take_if_due(interval).and_then(|last| {
+                next = interval.saturating_sub(Moment::now().since(last.description.time));
+                if accepted.as_ref() != Some(&last.name) {
+                    self.accept(&last)?;
+                    accepted = Some(last.name);
+                }
+                Ok(())
+            });
+            let has_failed = result.is_err();
+            self.note(Job::BackUp, result);
+            if has_failed {
+                pause(backoff.pause().min(interval), || false);
+                continue;
+            }
+            backoff = BACKOFF;
+            // If changes are lost again and again, the cluster sends bases for half of its time.
+            let took = began.elapsed();
+            let rested = Instant::now() + took;
+            pause(next.min(LOOK_INTERVAL), || self.needs_base() && Instant::now() >= rested);
+        }
+    }
+
+    fn needs_base(&self) -> bool {
+        self.flags.continuous && self.shipping.needs_base()
+    }
+
+    /// Returns the last backup, after taking one if that is due.
+    fn take_if_due(&self, interval: Duration) -> io::Result<Backup> {
+        let now = Moment::now();
+        let mut backups = self.vault.repository.catalog()?.usable;
+        backups.retain(|backup| backup.description.time.since(now) < CLOCK_ERROR);
+        if !self.flags.verify
+            && let Some(good) = backups.iter().rfind(|backup| !backup.description.is_partial)
+        {
+            lock(&self.status).last_backup = good.description.time;
+        }
+        backups.retain(|backup| backup.description.mark.is_some() || !self.flags.continuous);
+        match backups.pop() {
+            Some(last) if now.since(last.description.time) < interval && !self.needs_base() => {
+                Ok(last)
+            }
+            _ => self.take(),
+        }
+    }
+
+    /// Takes a backup, stores it, and prints it.
+    fn take(&self) -> io::Result<Backup> {
+        let scratch = Scratch::new()?;
+        let mut description = Description::new(Moment::now(), String::new());
+        let summary = match self.source {
+            Source::Command(child) => child.back_up(&scratch)?,
+            Source::Feed(feed) => {
+                feed.save_base(&std::fs::File::create_new(scratch.backup())?, &mut |mark| {
+                    self.shipping.begin_base(mark);
+                    description.mark = Some(mark);
+                    description.time = mark.time;
+                })?
+            }
+        };
+        description.contents.clone_from(&summary.text);
+        description.is_partial = summary.omission.is_some();
+        summary.omission.iter().for_each(print_notice);
+        let increments = match self.flags.keep {
+            _ if self.flags.full => Increments::Never,
+            keep => Increments::Within(keep.unwrap_or(Duration::MAX)),
+        };
+        let warn = |why| print_notice(format_args!("WARNING: {why}"));
+        let backup = self.vault.watched().store(&scratch.open()?, description, increments, warn)?;
+        backup.description.mark.into_iter().for_each(|mark| self.shipping.finish_base(mark));
+        self.print(&backup, summary);
+        Ok(backup)
+    }
+
+    /// Counts a backup as good if it is, and then removes old ones.
+    fn accept(&self, backup: &Backup) -> io::Result<()> {
+        let time = backup.description.time;
+        if backup.description.is_partial {
+            return Err(io::Error::other(format!("the backup of {time} lacks data")));
+        }
+        if self.flags.verify {
+            print_notice(self.vault.verify(Some(time), &self.flags.node_flags)?.text);
+        }
+        lock(&self.status).last_backup = time;
+        if let Some(keep) = self.flags.keep {
+            match self.vault.watched().prune(keep, Moment::now())? {
+                0 => {}
+                count => print_notice(format_args!("old backups were removed: {count}")),
+            }
+        }
+        Ok(())
+    }
+
+    fn print(&self, backup: &Backup, summary: Summary) {
+        let Backup { description: Description { time, contents, .. }, .. } = backup;
+        if !asks_for_json() {
+            let (kind, stored) = (list::kind(backup), bytes(backup.stored_bytes));
+            let place = self.vault.name();
+            print_or_continue(format_args!(
+                "{place} has a backup of {time} ({contents}; {kind}, {stored})."
+            ));
+            return;
+        }
+        let mut fields = summary.into_fields(self.vault.system, &self.vault.name());
+        fields.insert("backup".into(), list::describe(backup));
+        print_or_continue(serde_json::Value::from(fields));
+    }
+
+    fn note(&self, job: Job, result: io::Result<()>) {
+        if !is_stopping() {
+            lock(&self.status).note(job, result.err().map(|why| why.to_string()));
+        }
+    }
+}
+
+fn is_stopping() -> bool {
+    interrupt().load(Ordering::Relaxed)
+}
+
+/// Waits for a time, or until there is work or a request to stop.
+fn pause(time: Duration, has_work: impl Fn() -> bool) {
+    let began = Instant::now();
+    while began.elapsed() < time && !is_stopping() && !has_work() {
+        thread::sleep(TICK.min(time.saturating_sub(began.elapsed())));
+    }
+}

@@ -1,0 +1,166 @@
+//! Runs a command of this program as a child process.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+use std::{io, process, thread};
+
+use archive::Moment;
+use clap::{ArgMatches, Command};
+use rustix::process::{Pid, Signal, kill_process_group};
+use serde_json::{Map, Value};
+
+use super::flags::HEADING;
+use super::scratch::Scratch;
+use crate::backup::{Summary, check_interrupt};
+use crate::failure::{Failure, UNKNOWN};
+use crate::print::{print_json, print_line};
+use crate::program::{asks_for_json, given_flags};
+
+/// The interval at which the wait for a child checks for a request to stop.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The time that a step of a trial restore may take: this much, and a second for each megabyte.
+const TRIAL_SECONDS: u64 = 90;
+const MAX_TRIAL_SECONDS: u64 = 86_400;
+
+/// A command of this program, without its file.
+pub struct Child {
+    program: PathBuf,
+    words: Vec<String>,
+}
+
+/// The end of a child process.
+struct Outcome {
+    code: u8,
+    output: String,
+}
+
+impl Child {
+    /// Returns a command of a system.
+    pub fn new(system: &str, command: &str) -> Result<Child, Failure> {
+        let program = std::env::current_exe();
+        let program =
+            program.map_err(|it| Failure::new(format!("cannot find this program: {it}")))?;
+        let mut words = vec![command.to_string()];
+        if crate::name::name() == "synod" {
+            words.insert(0, system.into());
+        }
+        Ok(Child { program, words })
+    }
+
+    /// Returns the command that the user has typed, with those flags that the system itself has.
+    pub fn repeat(system: &str, command: &Command, given: &ArgMatches) -> Result<Child, Failure> {
+        let mut child = Child::new(system, command.get_name())?;
+        let own = command.get_arguments().filter(|flag| {
+            flag.get_help_heading() != Some(HEADING)
+                && flag.get_long().is_some_and(|it| it != "json")
+        });
+        child.words.extend(given_flags(own, given)?);
+        Ok(child)
+    }
+
+    /// Runs `backup`, which has printed its warnings when this returns.
+    pub fn back_up(&self, scratch: &Scratch) -> io::Result<Summary> {
+        let outcome = self.run(scratch, &[scratch.backup().into(), "--json".into()], None)?;
+        let mut fields = outcome.fields();
+        let error = fields.remove("error").and_then(|why| why.as_str().map(String::from));
+        if outcome.code != 0 && !scratch.backup().exists() {
+            let why = error.unwrap_or_else(|| format!("it has ended with code {}", outcome.code));
+            let prefix = format!("cannot save {}: ", scratch.backup().display());
+            return Err(io::Error::other(why.trim_start_matches(&prefix)));
+        }
+        let warnings: Option<Vec<String>> =
+            fields.remove("warnings").and_then(|it| serde_json::from_value(it).ok());
+        fields.retain(|name, _| name != "system" && name != "file");
+        let counts = fields.iter().filter(|(_, value)| value.is_number());
+        let counts = Vec::from_iter(counts.map(|(name, count)| format!("{name}: {count}")));
+        let mut summary = Summary::new(counts.join(", ")).warn(warnings.unwrap_or_default());
+        if outcome.code != 0 {
+            summary.omission = error.or_else(|| Some("it has left out data".into()));
+        }
+        Ok(fields.into_iter().fold(summary, |summary, (name, value)| summary.with(&name, value)))
+    }
+
+    /// Runs `restore`, and prints its result with the `source` in the place of the file.
+    pub fn restore(
+        &self,
+        scratch: &Scratch,
+        source: &str,
+        at: Option<Moment>,
+    ) -> Result<(), Failure> {
+        let fail = |why| Failure::new(format!("cannot restore {source}: {why}"));
+        let file = scratch.unpack().map_err(fail)?;
+        let mut arguments = vec![file.clone().into()];
+        arguments.extend(asks_for_json().then(|| "--json".into()));
+        let outcome = self.run(scratch, &arguments, None).map_err(fail)?;
+        let rename = |text: &str| text.replace(&*file.to_string_lossy(), source);
+        if asks_for_json() {
+            let mut fields = outcome.fields();
+            for value in fields.values_mut() {
+                if let Value::String(text) = value {
+                    *text = rename(text);
+                }
+            }
+            fields.extend(at.map(|at| ("at".into(), at.to_string().into())));
+            print_json(&fields)?;
+        } else {
+            outcome.output.lines().map(rename).for_each(print_line);
+        }
+        if outcome.code == 0 { Ok(()) } else { Err(Failure::verdict(outcome.code)) }
+    }
+
+    /// Runs `drill`, so that it restores the backup into a node with these flags.
+    pub fn try_restore(&self, scratch: &Scratch, node_flags: &[String]) -> io::Result<()> {
+        let megabytes = scratch.backup().metadata()?.len() >> 20;
+        let timeout = (TRIAL_SECONDS + megabytes).min(MAX_TRIAL_SECONDS).to_string();
+        let mut arguments =
+            ["restore", "--json", "--step-timeout", &timeout].map(Into::into).to_vec();
+        arguments.extend(["--backup".into(), scratch.unpack()?.into()]);
+        arguments.extend(["--data".into(), scratch.path("node").into()]);
+        arguments.extend(node_flags.iter().map(Into::into));
+        let outcome = self.run(scratch, &arguments, Some(&scratch.path("log")))?;
+        if outcome.code == 0 {
+            return Ok(());
+        }
+        let report = Value::from(outcome.fields());
+        let why = report["procedures"][0]["reason"].as_str().or(report["error"].as_str());
+        let why =
+            why.map_or_else(|| fs::read_to_string(scratch.path("log")), |it| Ok(it.into()))?;
+        Err(io::Error::other(format!("a node cannot restore it: {}", why.trim_end())))
+    }
+
+    fn run(&self, scratch: &Scratch, more: &[OsString], log: Option<&Path>) -> io::Result<Outcome> {
+        check_interrupt()?;
+        let output = scratch.path("output");
+        let mut command = process::Command::new(&self.program);
+        command.args(&self.words).args(more).stdin(Stdio::null()).stdout(File::create(&output)?);
+        if let Some(log) = log {
+            command.stderr(File::create(log)?);
+        }
+        // In its own group it gets one request to stop, whoever has sent that, and so can clean up.
+        let mut child = command.process_group(0).spawn()?;
+        let status = loop {
+            if let Some(status) = child.try_wait()? {
+                break status;
+            }
+            if let Err(stopped) = check_interrupt() {
+                kill_process_group(Pid::from_child(&child), Signal::INT)?;
+                child.wait()?;
+                return Err(stopped);
+            }
+            thread::sleep(POLL_INTERVAL);
+        };
+        let code = status.code().and_then(|code| code.try_into().ok()).unwrap_or(UNKNOWN);
+        Ok(Outcome { code, output: fs::read_to_string(output)? })
+    }
+}
+
+impl Outcome {
+    fn fields(&self) -> Map<String, Value> {
+        serde_json::from_str(self.output.lines().last().unwrap_or_default()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,146 @@
+//! The repository of one system, as commands use it.
+
+use std::fmt::Display;
+use std::io::{self, Seek};
+use std::path::Path;
+
+use archive::Moment;
+use archive::repository::{Catalog, Key, Location, Plan, Repository};
+
+use super::child::Child;
+use super::flags::Place;
+use super::progress;
+use super::scratch::Scratch;
+use crate::backup::{Recording, Replay, Summary};
+use crate::failure::Failure;
+use crate::file;
+
+/// An open repository, with what turns its content into backups of a system.
+pub struct Vault {
+    /// It shows no progress, and goes on after a signal.
+    pub repository: Repository,
+    pub system: &'static str,
+    location: Location,
+    replay: Option<Replay>,
+    drill: Child,
+}
+
+type Open = fn(&Location, &str, Key) -> io::Result<Repository>;
+
+impl Vault {
+    pub fn open(
+        place: &Place,
+        system: &'static str,
+        replay: Option<Replay>,
+    ) -> Result<Vault, Failure> {
+        Vault::new(place, system, replay, Repository::open)
+    }
+
+    pub fn open_or_create(
+        place: &Place,
+        system: &'static str,
+        replay: Option<Replay>,
+    ) -> Result<Vault, Failure> {
+        Vault::new(place, system, replay, Repository::open_or_create)
+    }
+
+    pub fn name(&self) -> String {
+        self.location.to_string()
+    }
+
+    /// Returns an error about the repository.
+    pub fn fail(&self, why: impl Display) -> Failure {
+        Failure::new(format!("{}: {why}", self.location))
+    }
+
+    /// Returns the repository for one piece of work, which shows progress and stops at a signal.
+    pub fn watched(&self) -> Repository {
+        self.repository.observed(progress::observer())
+    }
+
+    /// Writes the state of a moment, or of the last one, to a new file. Returns that moment.
+    pub fn fetch(&self, at: Option<Moment>, output: &Path) -> io::Result<Moment> {
+        let repository = self.watched();
+        let catalog = repository.catalog()?;
+        let plan = repository.plan(&catalog, at)?;
+        self.carry_out(&repository, &catalog, &plan, output)?;
+        Ok(plan.at)
+    }
+
+    /// Restores a moment into a temporary node. Without one, it reads all objects first, and
+    /// restores the last.
+    pub fn verify(&self, at: Option<Moment>, node_flags: &[String]) -> io::Result<Summary> {
+        let mut summary = Summary::default();
+        if at.is_none() {
+            summary = self.read_all()?;
+        }
+        let scratch = Scratch::new()?;
+        let at = self.fetch(at, &scratch.backup())?;
+        self.drill.try_restore(&scratch, node_flags)?;
+        let summary = summary.with("at", at.to_string());
+        Ok(summary.worded(|read| format!("{read}A new node has restored the state of {at}.")))
+    }
+
+    fn new(
+        place: &Place,
+        system: &'static str,
+        replay: Option<Replay>,
+        open: Open,
+    ) -> Result<Vault, Failure> {
+        let mut key = Key::NONE;
+        if let Some(path) = &place.key.encryption_key_file {
+            key = read_key(path).map_err(|why| file::fail(path, why))?;
+        }
+        let location = place.location.clone();
+        let repository = open(&location, system, key);
+        let repository = repository.map_err(|why| Failure::new(format!("{location}: {why}")))?;
+        Ok(Vault { repository, system, location, replay, drill: Child::new(system, "drill")? })
+    }
+
+    fn carry_out(
+        &self,
+        repository: &Repository,
+        catalog: &Catalog,
+        plan: &Plan,
+        output: &Path,
+    ) -> io::Result<()> {
+        if plan.backup.description.mark.is_none() {
+            let file = std::fs::File::create_new(output)?;
+            return repository.fetch(&catalog.usable, &plan.backup, &file);
+        }
+        let replay = self.replay.ok_or_else(|| io::Error::other("it needs a later release"))?;
+        let mut base = tempfile::tempfile()?;
+        repository.fetch(&catalog.usable, &plan.backup, &base)?;
+        base.rewind()?;
+        replay(Recording::new(&base, &mut repository.changes(plan), plan.at), output)
+    }
+
+    fn read_all(&self) -> io::Result<Summary> {
+        let repository = self.watched();
+        let catalog = repository.catalog()?;
+        if let Some(why) = catalog.broken.values().next() {
+            return Err(io::Error::other(why.clone()));
+        }
+        catalog.usable.iter().try_for_each(|backup| repository.check_backup(backup))?;
+        let segments = repository.segments(Moment::default())?;
+        segments.iter().try_for_each(|segment| repository.check_segment(segment))?;
+        let windows = repository.windows(&catalog.usable)?;
+        let pairs =
+            windows.array_windows().filter(|[one, next]| one.end.is_some() && one.to < next.from);
+        let gaps = pairs
+            .map(|[one, next]| format!("it has no moment between {} and {}", one.to, next.from));
+        let (backups, segments) = (catalog.usable.len(), segments.len());
+        let text = format!("All is intact (backups: {backups}, segments of changes: {segments}). ");
+        Ok(Summary::new(text).with("backups", backups).with("segments", segments).warn(gaps))
+    }
+}
+
+fn read_key(path: &Path) -> io::Result<Key> {
+    const MAX_KEY_BYTES: u64 = 64 << 10;
+    let mut bytes = Vec::new();
+    io::copy(&mut io::Read::take(std::fs::File::open(path)?, MAX_KEY_BYTES + 1), &mut bytes)?;
+    if bytes.len() as u64 > MAX_KEY_BYTES {
+        return Err(io::Error::other("a key has at most 64 KiB"));
+    }
+    Key::new(&bytes)
+}

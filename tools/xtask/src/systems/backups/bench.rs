@@ -1,0 +1,182 @@
+//! What backups into a repository cost. The repository is a directory on the disk of the nodes.
+
+use std::fs;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use serde_json::Value;
+
+use super::clusters::{Kind, Store, scramble};
+use crate::install;
+use crate::measure::{Benchmark, Round, Samples};
+use crate::process::{Background, Run, command};
+use crate::systems::spanner::clients::figure;
+use crate::systems::spanner::cluster::get_from;
+
+const USUAL_MIB: u64 = 1024;
+const KEYS_PER_MIB: u64 = 1024;
+const MIB: f64 = (1 << 20) as f64;
+
+/// The time in which a backup must end.
+const TIMEOUT: Duration = Duration::from_mins(15);
+
+/// The time for which the age of the last stored change is watched after a node has failed.
+const FAILOVER_WATCH: Duration = Duration::from_secs(8);
+
+const AGE: &str = "synod_backup_changes_age_seconds ";
+
+/// Returns the benchmark of the write rate, given the round for its system.
+pub const fn continuous(round: fn(&Round, &mut Samples) -> Result<()>) -> Benchmark {
+    let about = "writes without and with a continuous backup, and its delay in a failover";
+    Benchmark { name: "continuous", about, has_peer: false, round }
+}
+
+/// Returns the benchmark of increments, given the round for its system.
+pub const fn increments(round: fn(&Round, &mut Samples) -> Result<()>) -> Benchmark {
+    let about = "backups of --mib in values of 1 KiB, 1024 by default, after 1 % has changed";
+    Benchmark { name: "increments", about, has_peer: false, round }
+}
+
+/// A continuous backup. Dropping it stops it.
+struct Agent {
+    process: Background,
+    admin: u16,
+}
+
+impl Kind {
+    pub fn measure_continuous(self, round: &Round, samples: &mut Samples) -> Result<()> {
+        for contender in &round.contenders {
+            let mut add = |figure, value| samples.add(contender.name, "64 clients", figure, value);
+            let mut store = Store::start(self, &contender.program)?;
+            let top = tempfile::tempdir()?;
+            let before = write_rate(&store, round)?;
+            let agent = Agent::start(&store, &top.path().join("measured"), "")?;
+            let cpu = agent.process.cpu_seconds()?;
+            let began = Instant::now();
+            let with = write_rate(&store, round)?;
+            let cores = (agent.process.cpu_seconds()? - cpu) / began.elapsed().as_secs_f64();
+            drop(agent);
+            // A store slows down as it grows, so it is measured before and afterwards.
+            let without = before.midpoint(write_rate(&store, round)?);
+            add("writes/s without a backup", without);
+            add("writes/s with one", with);
+            add("with one, % of without", 100.0 * with / without);
+            add("% of a core for the backup", 100.0 * cores);
+
+            let mut agent = Agent::start(&store, &top.path().join("failover"), "")?;
+            let mut oldest: f64 = 0.0;
+            for node in 0..store.cluster.nodes.len() {
+                store.cluster.nodes[node].kill();
+                let began = Instant::now();
+                while began.elapsed() < FAILOVER_WATCH {
+                    oldest = oldest.max(agent.age()?);
+                    agent.process.keep_running(Duration::from_millis(100))?;
+                }
+                store.cluster.restart(&[node])?;
+            }
+            add("whole seconds behind while each node fails, at most", oldest);
+        }
+        Ok(())
+    }
+
+    pub fn measure_increments(self, round: &Round, samples: &mut Samples) -> Result<()> {
+        let all = round.size.mib.unwrap_or(USUAL_MIB) * KEYS_PER_MIB;
+        for contender in &round.contenders {
+            let store = Store::start(self, &contender.program)?;
+            for (point, keys) in [("a tenth of the data", 0..all / 10), ("all data", all / 10..all)]
+            {
+                store.write(&Vec::from_iter(keys.clone()), 0)?;
+                let mut add = |figure: &str, it| samples.add(contender.name, point, figure, it);
+                measure_increment(&store, keys.end, &mut add)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn measure_increment(store: &Store, keys: u64, add: &mut dyn FnMut(&str, f64)) -> Result<()> {
+    let top = tempfile::tempdir()?;
+    let [plain, continuous] = ["plain", "continuous"].map(|name| top.path().join(name));
+    let began = Instant::now();
+    back_up(store, &plain)?;
+    let whole = size(&plain)?;
+    add("full backup, MiB", whole / MIB);
+    add("full backup, seconds", began.elapsed().as_secs_f64());
+
+    let mut agent = Agent::start(store, &continuous, "")?;
+    let base = size(&continuous.join("backups"))?;
+    let mut changed = Vec::from_iter(0..keys);
+    changed.sort_by_cached_key(|key| scramble(key));
+    store.write(&changed[..keys as usize / 100], keys)?;
+    let peak = agent.process.take_peak_mib()?;
+    // It stores the last changes when it stops.
+    agent.process.stop()?;
+    add("continuous changes, %", 100.0 * size(&continuous.join("changes"))? / base);
+
+    let began = Instant::now();
+    let memory = back_up(store, &plain)?;
+    add("increment, %", 100.0 * (size(&plain)? - whole) / whole);
+    add("increment, seconds", began.elapsed().as_secs_f64());
+    add("increment, peak MiB", memory);
+
+    let agent = Agent::start(store, &continuous, "--every=1s")?;
+    let increment = backups(store, &continuous)?[1]["stored_bytes"].as_f64();
+    add("continuous increment, %", 100.0 * increment.context("it has no size")? / base);
+    add("continuous, peak MiB", agent.process.take_peak_mib()?.max(peak));
+    Ok(())
+}
+
+impl Agent {
+    /// Starts it, and waits until it has stored a further base.
+    fn start(store: &Store, repository: &Path, words: &str) -> Result<Agent> {
+        let earlier = backups(store, repository).map_or(0, |backups| backups.len());
+        let admin = ports::reserve(1);
+        let mut agent = store.backup(&format!("--continuous --admin=127.0.0.1:{admin} {words}"));
+        let mut process =
+            agent.arg("--repository").arg(repository).stdout(Stdio::null()).start()?;
+        process.wait_for(TIMEOUT, || {
+            backups(store, repository)?.get(earlier).cloned().context("there is no new base")
+        })?;
+        Ok(Agent { process, admin })
+    }
+
+    fn age(&self) -> Result<f64> {
+        figure(&get_from(self.admin, "/metrics")?, AGE)
+    }
+}
+
+fn write_rate(store: &Store, round: &Round) -> Result<f64> {
+    let operation = match store.kind {
+        Kind::Etcd => "put",
+        Kind::Dynamo => "set",
+        Kind::Spanner => "upsert",
+    };
+    let (endpoints, seconds) = (store.endpoints(0), round.size.seconds);
+    let words = format!("bench {operation} {endpoints} --clients=64 --seconds={seconds} --json");
+    let report: Value = serde_json::from_str(&command(store.program, &words).read()?)?;
+    report["requests_per_second"].as_f64().context("no rate is reported")
+}
+
+/// Takes a backup, and returns the most MiB that one of its processes has had.
+fn back_up(store: &Store, repository: &Path) -> Result<f64> {
+    let backup = store.backup("--repository");
+    let report = tempfile::NamedTempFile::new()?;
+    let mut timed = command(install::debian("time", "time")?, "--format=%M --output");
+    timed.arg(report.path()).arg(backup.get_program()).args(backup.get_args()).arg(repository);
+    timed.read()?;
+    Ok(fs::read_to_string(report)?.trim().parse::<f64>()? / 1024.0)
+}
+
+fn backups(store: &Store, repository: &Path) -> Result<Vec<Value>> {
+    let list = command(store.program, "repository list --json").arg(repository).read()?;
+    Ok(serde_json::from_value(serde_json::from_str::<Value>(&list)?["backups"].take())?)
+}
+
+fn size(path: &Path) -> Result<f64> {
+    if !path.is_dir() {
+        return Ok(path.metadata()?.len() as f64);
+    }
+    fs::read_dir(path)?.map(|entry| size(&entry?.path())).sum()
+}
