@@ -25,8 +25,9 @@ pub use membership::{
 };
 pub use replica::{
     COMMANDS_AT_ONCE, Checkpoint, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
-    Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation, Origin,
-    RETRY_INTERVAL, Record, Replica, ReplicaMutant, Request, StatePart, Timer, Tolerance, Work,
+    Introductions, JOURNAL_BYTES, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Message, Operation,
+    Origin, RETRY_INTERVAL, Record, Replica, ReplicaMutant, Request, StatePart, Timer, Tolerance,
+    Work, journal,
 };
 pub use replicated::{
     Replicated, ReplicatedCommand, ReplicatedPart, ReplicatedQuery, ReplicatedReply,

@@ -169,6 +169,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
         }
         let effects = &mut self.effects.0;
         effects.set_now(out.now());
+        effects.set_time_of_day(out.time_of_day());
         mem::swap(effects.choices(), out.choices());
         run(&mut self.replica, effects);
         mem::swap(effects.choices(), out.choices());

@@ -95,7 +95,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         // The number 0 marks a command for which no client waits.
         let origin = Origin { node: self.id(), incarnation: 0, number: 0 };
         let bodies = changes.into_iter().filter_map(M::member_change);
-        let commands = bodies.map(|body| Command { origin, time: 0, body });
+        let commands = bodies.map(|body| Command { origin, time: 0, body }).chain(self.drop_name());
         let of_order = leader.commit_alone(self.order(), self.id(), commands);
         let introductions = Record::Introductions(self.forced_introductions());
         [introductions].into_iter().chain(of_order.into_iter().map(Record::Order)).collect()

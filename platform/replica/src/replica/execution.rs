@@ -31,6 +31,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub(super) fn deliver(&mut self, slot: u64, command: Option<Command<M::Command>>) {
         assert!(slot == self.delivered() + 1, "The order delivers slots without a gap.");
         command.iter().for_each(|command| self.check_origin(command));
+        self.journal.record(command.as_ref(), self.limits.journal_bytes);
         self.execution.commands.push_back(command);
         self.drop_late_state();
     }
@@ -40,6 +41,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     pub(super) fn replay(&mut self) {
         while let Some(command) = self.order.replay(self.state.slot + 1) {
             let weight = weight_of::<M>(command.as_ref());
+            self.journal.record(command.as_ref(), self.limits.journal_bytes);
             self.state.execute(command); // Its client is gone.
             self.discard_old_commands(weight);
             self.drop_late_state();

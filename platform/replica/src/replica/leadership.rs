@@ -13,6 +13,8 @@ pub(super) struct Leadership {
     /// sends them again.
     pub last_known: Option<(u64, NodeId)>,
     pub due: Due,
+    /// The clock that this node has proposed since it has begun to lead; see `journal/mod.rs`.
+    pub clock: Option<u64>,
 }
 
 /// What a leader has done about the next command of the machine itself.
@@ -27,12 +29,14 @@ pub(super) struct Due {
 impl Leadership {
     pub fn new() -> Leadership {
         let (since, due) = ((Moment::ZERO, 0), Due::default());
-        Leadership { term: 0, leader: None, since, last_known: None, due }
+        Leadership { term: 0, leader: None, since, last_known: None, due, clock: None }
     }
 
     /// Records a term and its leader. Returns whether that is a leader which was not known before.
     pub fn change(&mut self, term: u64, leader: Option<NodeId>) -> bool {
-        (self.term, self.leader) = (term, leader);
+        self.term = term;
+        self.leader = leader;
+        self.clock = None;
         leader.is_some_and(|it| self.last_known.replace((term, it)) != Some((term, it)))
     }
 

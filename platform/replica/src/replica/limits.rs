@@ -19,6 +19,10 @@ pub const FORWARD_WEIGHT: usize = 1 << 20;
 /// puts of 256 bytes, and freeing them at once takes about a millisecond.
 pub const KEPT_WEIGHT: usize = 4 << 20;
 
+/// The size of the commands that a replica keeps while a continuous backup runs. These are six
+/// seconds of 100,000 writes a second with 200 bytes each, which outlasts a node that hangs.
+pub const JOURNAL_BYTES: usize = 128 << 20;
+
 /// The number of commands that a replica executes before it handles messages again. A put takes
 /// about 3 µs, so these take 3 ms: a fraction of the interval between two heartbeats.
 pub const COMMANDS_AT_ONCE: usize = 1024;
@@ -46,6 +50,8 @@ pub struct Limits {
     pub commands_at_once: usize,
     /// The number of items that a batch of reads visits at once; see [`ITEMS_AT_ONCE`].
     pub items_at_once: usize,
+    /// The size of the commands that are kept for backups; see [`JOURNAL_BYTES`].
+    pub journal_bytes: usize,
 }
 
 impl Limits {
@@ -65,6 +71,7 @@ impl Default for Limits {
             kept_weight: KEPT_WEIGHT,
             commands_at_once: COMMANDS_AT_ONCE,
             items_at_once: ITEMS_AT_ONCE,
+            journal_bytes: JOURNAL_BYTES,
         }
     }
 }

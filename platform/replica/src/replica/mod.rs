@@ -31,6 +31,7 @@ mod identity;
 mod incarnation;
 mod interface;
 mod introduction;
+pub mod journal;
 mod leadership;
 mod limits;
 mod mutant;
@@ -60,8 +61,8 @@ pub use interface::{
     Command, Indication, Message, Operation, Origin, Record, Request, StatePart, Timer,
 };
 pub use limits::{
-    COMMANDS_AT_ONCE, FORWARD_WEIGHT, ITEMS_AT_ONCE, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES,
-    RETRY_INTERVAL,
+    COMMANDS_AT_ONCE, FORWARD_WEIGHT, ITEMS_AT_ONCE, JOURNAL_BYTES, KEPT_WEIGHT, Limits,
+    MAX_OPEN_BATCHES, RETRY_INTERVAL,
 };
 pub use mutant::ReplicaMutant;
 pub use work::Work;
@@ -71,6 +72,7 @@ use copies::{KeptCommands, Transfers};
 use distrust::Distrust;
 use identity::Introducing;
 use incarnation::Incarnation;
+use journal::Journal;
 use leadership::Leadership;
 use patience::PatientOrder;
 use reads::Reads;
@@ -95,6 +97,7 @@ pub struct Replica<O: Order, M: Machine> {
     has_state: bool,
     execution: Execution<M>,
     kept: KeptCommands,
+    journal: Journal,
     transfers: Transfers<O::Base, M>,
     /// `None` unless other nodes may lie; see `byzantine.rs`.
     distrust: Option<Box<Distrust<O, M>>>,
@@ -136,6 +139,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             has_state: false,
             execution: Execution::new(),
             kept: KeptCommands::default(),
+            journal: Journal::default(),
             transfers: Transfers { offered: None, incoming: None },
             distrust: None,
             introductions: Introductions::default(),

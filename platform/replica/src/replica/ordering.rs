@@ -112,8 +112,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Proposes a command, and returns whether it is in the log now.
     pub(super) fn propose(&mut self, command: Command<M::Command>, out: &mut Out<Self>) -> bool {
+        let time = self.claimed_time(out);
+        self.keep_clock(time, out);
         let before = self.order.last_slot();
-        let request = order::Request::Propose(Command { time: self.claimed_time(out), ..command });
+        let request = order::Request::Propose(Command { time, ..command });
         self.with_order(out, |order, out| order.request(request, out));
         self.order.last_slot() > before
     }

@@ -165,7 +165,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             Operation::Update(body) if self.is_forbidden(&body) => {
                 return out.indicate(Indication::Unknown { id });
             }
-            Operation::Update(body) => self.updates.enqueue(id, body),
+            Operation::Update(body) => {
+                self.keep_name(&body, out);
+                self.updates.enqueue(id, body);
+            }
         }
         self.set_retry_timer(out);
     }

@@ -12,6 +12,7 @@ use model::{NodeId, Out};
 use super::Replica;
 use super::copies::{IncomingState, SPARE_PERIODS};
 use super::interface::{Command, Indication, Message, Record, StatePart};
+use super::journal::Journal;
 use super::mutant::ReplicaMutant;
 use super::state::State;
 use crate::Machine;
@@ -111,6 +112,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
                 };
                 let clock_lead = self.state.clock_lead;
                 self.state = State { slot, time: part.time, sessions, machine, clock_lead };
+                self.journal = Journal::after(&self.state);
                 if let Some(distrust) = &mut self.distrust {
                     distrust.snapshots = [self.state.clone()].into();
                     distrust.sources.clear();

@@ -185,6 +185,13 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
         self.step(me, Event::Start);
     }
 
+    /// Returns the process that the disk of a node gives, before its start.
+    pub fn recovered(&self, node: NodeId) -> Summing<O> {
+        let mut process = self.nodes[&node].empty.clone();
+        self.records(node).iter().for_each(|record| process.recover(record.clone()));
+        process
+    }
+
     pub fn disk(&mut self, node: NodeId) -> &mut Disk<O> {
         &mut self.node(node).effects.disk
     }
@@ -214,6 +221,24 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
             Output::Exit(reason) => Some(*reason),
             _ => None,
         })
+    }
+
+    /// Returns the time, which is also the time of day.
+    pub fn now(&self) -> Duration {
+        self.now
+    }
+
+    /// Lets a node do the work that it would lend to other threads.
+    pub fn work(&mut self, me: NodeId) {
+        let Node { host: Some(host), effects, .. } = self.node(me) else { return };
+        let mut out = Out::new(Choices::Seeded(Random::new(0)));
+        let work = |process: &mut Summing<O>, out: &mut Out<Summing<O>>| {
+            while let Some(mut work) = process.take_work(true) {
+                work.run();
+                process.finish_work(work, out);
+            }
+        };
+        host.run(work, &mut out, effects);
     }
 
     pub fn leads(&self, node: NodeId) -> bool {

@@ -4,6 +4,7 @@ mod cluster;
 mod directory;
 mod fleet;
 mod founders;
+mod journal;
 mod membership;
 mod moves;
 mod mutants;

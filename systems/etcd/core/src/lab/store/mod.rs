@@ -227,6 +227,7 @@ impl StoreLimits {
             kept_weight: self.kept_weight,
             commands_at_once: self.commands_at_once,
             items_at_once: self.items_at_once.max(1),
+            ..Limits::default()
         };
         let machine = Etcd::with_steps(Steps {
             at_once: self.compacted_at_once,
