@@ -5,6 +5,7 @@
 //! | [`program`], [`failure`], [`print`], [`file`] | | arguments, exit codes, output and files |
 //! | [`name`], [`installed`] | | the name of this program, and the programs of other systems |
 //! | `backup` | `serve` | what `backup` and `restore` do for every system |
+//! | `log_feed` | `serve` | continuous backups of a system with one replicated log |
 //! | `service` | `serve` | the frame of every program: settings, log, systemd, signals |
 //! | `version` | `serve` | the text of `--version` |
 //! | `cluster` | `serve` | what `up`, `top`, `bench` and `chaos` do for every system |
@@ -30,6 +31,8 @@ pub mod installed;
 pub mod json;
 #[cfg(feature = "lab")]
 pub mod lab;
+#[cfg(feature = "serve")]
+pub mod log_feed;
 #[cfg(feature = "completions")]
 pub mod manual;
 pub mod name;

@@ -17,12 +17,18 @@ use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use hyper_util::rt::TokioIo;
 use node::Url;
 use node::tls::{Stream, Tls};
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
 use tonic::codegen::{BoxFuture, Service};
 use tonic::transport::{Channel, Endpoint, Error, Uri};
 use tonic::{Request, Response, Status, Streaming};
+use tonic_prost::ProstCodec;
 
 /// A call in flight.
 pub type Call<T> = BoxFuture<Response<T>, Status>;
+
+/// The path of the method by which a continuous backup reads the log.
+pub const JOURNAL_PATH: &str = "/synod.Journal/Read";
 
 /// The size of the largest piece of a backup in bytes. One of format 1 can have a whole value of
 /// 10 MiB, and all users.
@@ -67,6 +73,16 @@ pub fn snapshot(
 ) -> Call<Streaming<pb::SnapshotResponse>> {
     let mut client = MaintenanceClient::new(channel).max_decoding_message_size(MAX_PIECE);
     Box::pin(async move { client.snapshot(request).await })
+}
+
+/// Asks a member a question about its journal, and returns the pieces of the response.
+pub fn journal(channel: Channel, request: Request<Vec<u8>>) -> Call<Streaming<Vec<u8>>> {
+    let mut client = Grpc::new(channel).max_decoding_message_size(MAX_PIECE);
+    Box::pin(async move {
+        client.ready().await.map_err(|error| Status::from_error(error.into()))?;
+        let path = PathAndQuery::from_static(JOURNAL_PATH);
+        client.server_streaming(request, path, ProstCodec::default()).await
+    })
 }
 
 /// Opens connections to one URL.

@@ -3,8 +3,9 @@
 use std::io;
 
 use clap::Args;
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Summary, check_interrupt};
+use commands::backup::{BackupFlags, DataCopy, DataFlag, Feed, Summary, check_interrupt};
 use commands::failure::Failure;
+use commands::log_feed::NEEDS_CLUSTER;
 use server::Download;
 
 use crate::download::{MAY_LAG, RootLogin};
@@ -38,6 +39,14 @@ impl Backup {
             let summary = Summary::new(format!("{} bytes", download.size()));
             Ok(summary.with("bytes", download.size()).warn(warning).saved_in(file))
         })
+    }
+
+    /// Returns the feed of a continuous backup of the cluster.
+    pub fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        if self.directory.data.is_some() {
+            return Err(Failure::new(NEEDS_CLUSTER));
+        }
+        crate::feed::open(&self.endpoints, &self.login)
     }
 
     /// Returns the backup, and what it may lack.

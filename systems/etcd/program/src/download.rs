@@ -54,7 +54,7 @@ impl RootLogin {
     }
 
     /// Returns the name and the password of the user, in the notation of etcdctl.
-    fn login(&self) -> Result<Option<(String, String)>, Failure> {
+    pub fn login(&self) -> Result<Option<(String, String)>, Failure> {
         let Some(user) = self.user.as_deref() else { return Ok(None) };
         let login = self.password.as_deref().map(|password| (user, password));
         let (name, password) = login.or(user.split_once(':')).ok_or_else(|| {

@@ -20,6 +20,7 @@ mod drill;
 #[cfg(feature = "lab")]
 mod engines;
 mod export_flags;
+mod feed;
 mod founders;
 mod keys;
 mod limits;
@@ -42,5 +43,9 @@ mod up;
 pub use chaos::Chaos;
 #[cfg(feature = "lab")]
 pub use engines::{EngineFlags, EngineReport, Part};
+#[doc(hidden)]
+pub use feed::replay;
+#[doc(hidden)]
+pub use program::open_feed;
 pub use program::{StoreCommand, command_line, long_version, main, run, serve};
 pub use up::SERVERS;

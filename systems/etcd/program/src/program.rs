@@ -4,7 +4,8 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use clap::{ArgMatches, Subcommand};
+use clap::{ArgMatches, FromArgMatches, Subcommand};
+use commands::backup::{Feed, Replay};
 use commands::failure::Failure;
 use commands::installed;
 #[cfg(feature = "lab")]
@@ -135,6 +136,17 @@ pub fn long_version() -> &'static str {
     TEXT.get_or_init(|| commands::version::describe(&[("backup format", server::BACKUP_VERSION)]))
 }
 
+/// Returns the feed of a `backup` command with these arguments, for tests.
+///
+/// # Errors
+/// Fails if they do not suit a continuous backup.
+#[doc(hidden)]
+pub fn open_feed(arguments: &[&str]) -> Result<Box<dyn Feed>, Failure> {
+    let program = Command::augment_subcommands(clap::Command::default().no_binary_name(true));
+    let command = Command::from_arg_matches(&program.get_matches_from(arguments));
+    command.map_err(|why| Failure::new(why.to_string()))?.into_feed()
+}
+
 /// Executes `synod` with the arguments, or says how to get it.
 fn pass_to_synod(command: &str, arguments: &[OsString]) -> Failure {
     match installed::synod() {
@@ -165,6 +177,7 @@ impl Service for Command {
     const START: Option<&'static str> = Some(START);
     /// The store builds without the lab, and `synod` writes its completions and its manual.
     const HAS_TOOLS: bool = false;
+    const REPLAY: Option<Replay> = Some(crate::feed::replay);
 
     fn version() -> String {
         long_version().into()
@@ -191,6 +204,11 @@ impl Service for Command {
             Command::Store(StoreCommand::Up(up)) => up.check(warnings),
             _ => unreachable!("Only servers are checked."),
         }
+    }
+
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        let Command::Backup(backup) = self else { unreachable!("Only `backup` has a feed.") };
+        backup.into_feed()
     }
 }
 

@@ -11,6 +11,7 @@ mod comparison;
 mod directories;
 mod engines;
 mod etcd_client;
+mod feed;
 mod hostile_clients;
 mod large_store;
 mod members;

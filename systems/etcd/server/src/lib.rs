@@ -50,7 +50,9 @@ mod urls;
 mod watches;
 
 pub use api::etcd::Limits;
-pub use backup::{Backup, Download, HashCheck, VERSION as BACKUP_VERSION, fetch_backup};
+pub use backup::{
+    Backup, Download, HashCheck, JournalLink, VERSION as BACKUP_VERSION, fetch_backup, write_backup,
+};
 pub use config::{Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen};
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use duration::parse_duration;

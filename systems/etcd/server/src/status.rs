@@ -13,6 +13,8 @@ use replica::seat;
 use store::Directory;
 use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 
+use crate::states::Captures;
+
 /// The node's status, which can be read without asking the event loop. Each value is correct by
 /// itself, but two of them may come from different moments.
 ///
@@ -20,6 +22,8 @@ use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 /// read as its own fields. A [`NodeSet`] here has the [seats](seat) of members.
 #[derive(Debug, Default)]
 pub struct Status {
+    /// The requests of continuous backups to the event loop.
+    pub(crate) captures: Captures,
     pub(crate) node: Arc<node::Status>,
     applied: AtomicU64,
     last: AtomicU64,

@@ -172,7 +172,7 @@ fn nameless_file(folder: &Path) -> io::Result<File> {
 }
 
 /// Returns the token of the user, if there is one and the cluster checks users.
-async fn log_in(
+pub(super) async fn log_in(
     channel: Channel,
     user: Option<&(String, String)>,
 ) -> Result<Option<AsciiMetadataValue>, Status> {
@@ -189,14 +189,14 @@ async fn catch_up(channel: Channel, token: &Option<AsciiMetadataValue>) -> bool 
     calls::range(channel, signed(read, token)).await.is_ok()
 }
 
-fn signed<T>(message: T, token: &Option<AsciiMetadataValue>) -> Request<T> {
+pub(super) fn signed<T>(message: T, token: &Option<AsciiMetadataValue>) -> Request<T> {
     let mut request = Request::new(message);
     token.iter().for_each(|token| _ = request.metadata_mut().insert("token", token.clone()));
     request
 }
 
 /// Returns the message of a status with its first cause, or with advice.
-fn explain(status: &Status) -> String {
+pub(super) fn explain(status: &Status) -> String {
     let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());
     match (status.message(), causes.last().map(ToString::to_string)) {
         (message, _) if message.ends_with("user name is empty") => {

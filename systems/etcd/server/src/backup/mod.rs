@@ -24,6 +24,7 @@ mod bolt;
 mod export;
 mod fetch;
 mod import;
+mod journal;
 mod parts;
 mod salvage;
 mod schema;
@@ -40,6 +41,7 @@ use store::etcd::{Auth, Command, Compact, Etcd, MAX_TTL};
 pub use export::write;
 pub use fetch::{Download, fetch_backup};
 use import::{Database, MAX_REVISION};
+pub use journal::{JournalLink, write_backup};
 pub use schema::VERSION;
 use source::{Source, Trailer};
 

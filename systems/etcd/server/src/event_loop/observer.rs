@@ -80,6 +80,7 @@ where
     fn observe(&mut self, member: &Membership<O, M>) {
         let (replica, machine) = (member.replica(), member.machine());
         (self.observe)(machine);
+        self.status.captures.provide(|| Box::new(replica.capture()));
         self.status.set_log(replica.applied(), replica.order().last_slot(), machine.size());
         if let Some(voters) = member.settled_voters() {
             self.status.set_voters(voters);

@@ -124,6 +124,9 @@ fn streams_of(path: &str) -> Result<(bool, bool), Status> {
     if let Some(route) = Route::from_grpc_path(path) {
         return Ok((route.has_request_stream(), route.is_streaming()));
     }
+    if path == calls::JOURNAL_PATH {
+        return Ok((false, true));
+    }
     let Some((service, method)) = path.strip_prefix('/').and_then(|path| path.rsplit_once('/'))
     else {
         return Err(Status::unimplemented(format!("malformed method name: {path:?}")));

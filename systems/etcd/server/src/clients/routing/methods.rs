@@ -120,6 +120,9 @@ pub async fn execute_streaming(
         "/etcdserverpb.Maintenance/Snapshot" => {
             respond(service.snapshot(decode(only(head, messages).await?)?).await?.into_inner())
         }
+        calls::JOURNAL_PATH => {
+            respond(service.read_journal(decode(only(head, messages).await?)?).await?)
+        }
         "/v3electionpb.Election/Observe" => {
             respond(service.observe(decode(only(head, messages).await?)?).await?.into_inner())
         }

@@ -7,6 +7,7 @@ mod checksum;
 mod cluster;
 mod concurrency;
 mod consistency;
+mod journal;
 pub mod kv;
 mod leases;
 pub mod maintenance;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
 use node::admin::{History, Load, Sample, SurveyCache, Totals};
+use replica::journal::Capture;
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
 use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
@@ -195,6 +196,14 @@ impl EtcdService {
         let state = self.states.request();
         self.queue.wake();
         Ok(state.await.map_err(|_| Error::Stopped)?)
+    }
+
+    /// Returns this node's own state with its journal. The order must tolerate only crashes.
+    pub(crate) async fn capture(&self) -> Result<Capture<Etcd>, GrpcStatus> {
+        let capture = self.status.captures.request();
+        self.queue.wake();
+        let capture = capture.await.map_err(|_| Error::Stopped)?;
+        Ok(*capture.downcast().map_err(|_| Error::UnexpectedReply)?)
     }
 
     /// Checks the disk for stalls, and turns a lack of room into an alarm, forever.
