@@ -19,12 +19,17 @@ mod transactions;
 
 use std::process::ExitCode;
 
+use clap::{FromArgMatches, Subcommand};
+use commands::backup::{Feed, Replay};
 use commands::failure::Failure;
+use commands::system::OwnCommand;
 
+#[doc(hidden)]
+pub use backup::replay;
 pub use redis::fuzzing;
 
 /// The commands that only this system has.
-#[derive(clap::Subcommand)]
+#[derive(Subcommand)]
 enum Command {
     /// Save all keys of a running cluster to a file
     Backup(backup::Backup),
@@ -36,7 +41,9 @@ enum Command {
     TakeOver(follow::TakeOver),
 }
 
-impl commands::system::OwnCommand for Command {
+impl OwnCommand for Command {
+    const REPLAY: Option<Replay> = Some(backup::replay);
+
     fn run(self) -> Result<(), Failure> {
         match self {
             Command::Backup(backup) => backup.run(),
@@ -45,9 +52,25 @@ impl commands::system::OwnCommand for Command {
             Command::TakeOver(take_over) => take_over.run(),
         }
     }
+
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        let Command::Backup(backup) = self else { unreachable!("Only `backup` has a feed.") };
+        backup.into_feed()
+    }
 }
 
 /// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
     commands::system::main_with_modes::<flags::Dynamo, consistent::Consistent, Command>()
+}
+
+/// Returns the feed of a `backup` command with these arguments, for tests.
+///
+/// # Errors
+/// Fails if they do not suit a continuous backup.
+#[doc(hidden)]
+pub fn open_feed(arguments: &[&str]) -> Result<Box<dyn Feed>, Failure> {
+    let program = Command::augment_subcommands(clap::Command::default().no_binary_name(true));
+    let command = Command::from_arg_matches(&program.get_matches_from(arguments));
+    command.map_err(|why| Failure::new(why.to_string()))?.into_feed()
 }

@@ -62,27 +62,11 @@ impl Agent {
         synod_etcd::replay(Recording::new(&self.base, &mut changes.cloned().map(Ok), at), file)
             .unwrap();
     }
-
-    fn dump(&self) {
-        let Ok(path) = std::env::var("DUMP") else { return };
-        use std::io::Seek;
-        (&self.base).rewind().unwrap();
-        std::io::copy(&mut &self.base, &mut File::create(format!("{path}.base")).unwrap()).unwrap();
-        let mut out = archive::Writer::new(
-            File::create(format!("{path}.changes")).unwrap(),
-            &Format::new("changes", 1, 1 << 20),
-        )
-        .unwrap();
-        for c in &self.changes {
-            out.append(&[&c.position.to_be_bytes()[..], &c.bytes].concat()).unwrap();
-        }
-        out.finish(&[]).unwrap();
-    }
 }
 
 /// Returns a moment that is apart from earlier and later writes by more than the error of a time.
 fn moment() -> Moment {
-    const MARGIN: Duration = Duration::from_millis(10);
+    const MARGIN: Duration = Duration::from_millis(100);
     thread::sleep(MARGIN);
     let now = Moment::now();
     thread::sleep(MARGIN);
@@ -153,7 +137,6 @@ fn a_late_agent_restores_each_moment_across_a_failover_and_a_restart_of_all() {
         let mut writer = Writer::new(&cluster, follower);
         write(&mut writer, "after the restart", 0);
         agent.follow().unwrap();
-        agent.dump();
         for (at, revision) in moments {
             assert_eq!(read(|file| agent.replay(at, file)).state().revision(), revision, "{order}");
         }

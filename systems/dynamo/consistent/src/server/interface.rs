@@ -6,7 +6,10 @@ use core::fmt::{self, Display};
 use bytes::Bytes;
 use dynamo_types::Text;
 use dynamo_types::channels::{Counts, Notice};
-use replica::{MembershipTimer, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
+use replica::journal::Capture;
+use replica::{
+    MembershipTimer, Operation, Replicated, ReplicatedCommand, ReplicatedQuery, ReplicatedReply,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::batch::{Batch, Outcome};
@@ -39,6 +42,8 @@ pub enum Call {
     Subscribe(Counts),
     /// Asks for the state that this node has applied.
     Snapshot,
+    /// Asks for that state with the journal, for a continuous backup.
+    Capture,
 }
 
 /// The response to a call.
@@ -60,6 +65,9 @@ pub enum Response {
     /// A clone of the state, which shares its memory. It never leaves its process.
     #[serde(skip)]
     Snapshot(Box<Store>),
+    /// The same with the journal.
+    #[serde(skip)]
+    Capture(Box<Capture<Replicated<Store>>>),
 }
 
 /// A timer of a server, given those of its order.
@@ -95,6 +103,7 @@ impl Display for Call {
             Call::Wait { name, since, .. } => write!(f, "wait for {} after {since}", Text(name)),
             Call::Subscribe(counts) => write!(f, "subscribe {} topics", counts.len()),
             Call::Snapshot => f.write_str("snapshot"),
+            Call::Capture => f.write_str("capture"),
             Call::Census => f.write_str("census"),
             Call::Members(operation) => write!(f, "{operation}"),
         }
@@ -108,6 +117,7 @@ impl Display for Response {
             Response::Subscribed => f.write_str("subscribed"),
             Response::Notice(notice) => write!(f, "{notice}"),
             Response::Snapshot(_) => f.write_str("snapshot"),
+            Response::Capture(_) => f.write_str("capture"),
             Response::Woken => f.write_str("woken"),
             Response::Census(_) => f.write_str("census"),
             Response::Members(reply) => write!(f, "{reply}"),

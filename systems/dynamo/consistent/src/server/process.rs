@@ -181,6 +181,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
                 let reply = Response::Snapshot(Box::new(self.store().clone()));
                 out.indicate(Output::Reply { id, reply });
             }
+            Call::Capture => {
+                let reply = Response::Capture(Box::new(self.member.replica().capture()));
+                out.indicate(Output::Reply { id, reply });
+            }
             Call::Members(operation) => self.call(Purpose::Members(id), *operation, out),
         }
     }

@@ -33,55 +33,89 @@ pub fn choose_format(data: &Path) -> Format {
 /// Writes all keys and users.
 pub fn save(copy: &DataCopy, file: &mut dyn Destination) -> io::Result<Contents> {
     let now = SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_millis() as u64;
-    let mut contents = Contents { warnings: vec![copy.warning()], ..Contents::default() };
-    let mut users = Vec::new();
-    let mut put = |label: Label, object: &Object, pieces: Vec<Bytes>| {
+    let mut contents = if is_consistent(copy.path()) {
+        let store = OverRaft::<dynamo_consistent::Store>::salvage(copy, raft::Record::Commit)?;
+        save_store(&store, now, file)?
+    } else {
+        save_ring(copy, now, file)?
+    };
+    contents.warnings.insert(0, copy.warning());
+    Ok(contents)
+}
+
+/// Writes the keys and users that a consistent store has at a time in milliseconds since 1970.
+pub fn save_store(
+    store: &dynamo_consistent::Store,
+    now: u64,
+    file: &mut dyn Destination,
+) -> io::Result<Contents> {
+    let mut saver = Saver::new(file, now);
+    for (database, name, value) in store.values() {
+        // A collection takes many times its memory as an object, and has no siblings.
+        let needs_object = database >= DATABASES || value.string().is_some();
+        let object = if needs_object { value.to_object() } else { Object::default() };
+        let label = Label { database, expiry: value.expiry().unwrap_or(0), name };
+        saver.put(&label, &object, &value.dump_in_pieces(now))?;
+    }
+    saver.finish()
+}
+
+fn save_ring(copy: &DataCopy, now: u64, file: &mut dyn Destination) -> io::Result<Contents> {
+    let Settings { layout, packed_bytes, .. } = Settings::default();
+    let mut store = Store::new(layout, Roster::default());
+    copy.replay(|record| store.replay(&record, packed_bytes))?;
+    let owner = copy.owner()?;
+    let files = Directory::new(copy.path(), owner.cluster, NodeId(owner.node)).files();
+    let mut saver = Saver::new(file, now);
+    let mut written = Ok(());
+    let read = store.visit(&files, |Slot { key, mut object, .. }| {
+        settle(&mut object, now);
+        let pieces = if object.bytes() > MAX_KEY_BYTES {
+            dump_in_pieces(&object, now)
+        } else {
+            Vec::from_iter(dump(&object, now))
+        };
+        let expiry = object.expiry().unwrap_or(0);
+        let label = Label { database: key.database, expiry, name: key.name.clone() };
+        written = saver.put(&label, &object, &pieces);
+        if written.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    });
+    written?;
+    read.map_err(|why| copy.explain(why))?;
+    saver.contents.warnings.extend(missing_partitions(&store));
+    saver.finish()
+}
+
+/// Writes keys at once, and the users among them at the end.
+struct Saver<'a> {
+    file: &'a mut dyn Destination,
+    now: u64,
+    contents: Contents,
+    users: Vec<Bytes>,
+}
+
+impl<'a> Saver<'a> {
+    fn new(file: &'a mut dyn Destination, now: u64) -> Saver<'a> {
+        Saver { file, now, contents: Contents::default(), users: Vec::new() }
+    }
+
+    fn put(&mut self, label: &Label, object: &Object, pieces: &[Bytes]) -> io::Result<()> {
         if label.database >= DATABASES {
-            users.extend(
-                users_in(label.database, &label.name, object).map_err(|why| unexpected(&why))?,
-            );
+            let users = users_in(label.database, &label.name, object);
+            self.users.extend(users.map_err(|why| unexpected(&why))?);
             return Ok(());
         }
-        contents.put_key(file, &label, &pieces)?;
-        if object.kind(now) == Some(Kind::String) {
-            contents.put_siblings(file, &object.siblings(&Field::first(Kind::String)))?;
+        self.contents.put_key(self.file, label, pieces)?;
+        if object.kind(self.now) == Some(Kind::String) {
+            self.contents.put_siblings(self.file, &object.siblings(&Field::first(Kind::String)))?;
         }
-        io::Result::Ok(())
-    };
-    if is_consistent(copy.path()) {
-        let store = OverRaft::<dynamo_consistent::Store>::salvage(copy, raft::Record::Commit)?;
-        for (database, name, value) in store.values() {
-            // A collection takes many times its memory as an object, and has no siblings.
-            let needs_object = database >= DATABASES || value.string().is_some();
-            let object = if needs_object { value.to_object() } else { Object::default() };
-            let label = Label { database, expiry: value.expiry().unwrap_or(0), name };
-            put(label, &object, value.dump_in_pieces(now))?;
-        }
-    } else {
-        let Settings { layout, packed_bytes, .. } = Settings::default();
-        let mut store = Store::new(layout, Roster::default());
-        copy.replay(|record| store.replay(&record, packed_bytes))?;
-        let owner = copy.owner()?;
-        let files = Directory::new(copy.path(), owner.cluster, NodeId(owner.node)).files();
-        let mut written = Ok(());
-        let read = store.visit(&files, |Slot { key, mut object, .. }| {
-            settle(&mut object, now);
-            let pieces = if object.bytes() > MAX_KEY_BYTES {
-                dump_in_pieces(&object, now)
-            } else {
-                Vec::from_iter(dump(&object, now))
-            };
-            let expiry = object.expiry().unwrap_or(0);
-            let label = Label { database: key.database, expiry, name: key.name.clone() };
-            written = put(label, &object, pieces);
-            if written.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        });
-        written?;
-        read.map_err(|why| copy.explain(why))?;
-        contents.warnings.extend(missing_partitions(&store));
+        Ok(())
     }
-    contents.put_users(file, &users)?;
-    Ok(contents)
+
+    fn finish(mut self) -> io::Result<Contents> {
+        self.contents.put_users(self.file, &self.users)?;
+        Ok(self.contents)
+    }
 }
 
 fn is_consistent(data: &Path) -> bool {

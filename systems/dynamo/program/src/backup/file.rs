@@ -11,11 +11,11 @@
 //! without users and without a collection above 30 MiB writes format 2, and any other format 3.
 
 use std::cell::Cell;
-use std::io;
+use std::io::{self, Write};
 
-use archive::Format;
+use archive::{Format, Writer};
 use bytes::{Buf, Bytes};
-use commands::backup::{Input, Output};
+use commands::backup::Input;
 use dynamo_types::commands::has_field_times;
 
 /// Concurrent writes can make a key several times as large as the 32 MiB that a command may.
@@ -63,14 +63,14 @@ pub trait Destination {
 }
 
 /// A backup in our own format.
-pub struct Archive<'a> {
-    pub output: &'a mut Output,
+pub struct Archive<'a, W: Write> {
+    pub output: &'a mut Writer<W>,
     pub format: Format,
     /// It is set at a record that the format lacks.
     pub needed_format: &'a Cell<Option<Format>>,
 }
 
-impl Destination for Archive<'_> {
+impl<W: Write> Destination for Archive<'_, W> {
     fn put_key(&mut self, label: &Label, pieces: &[Bytes]) -> io::Result<()> {
         if pieces.iter().any(|piece| has_field_times(piece)) {
             self.require(FORMAT)?;
@@ -91,7 +91,7 @@ impl Destination for Archive<'_> {
     }
 }
 
-impl Archive<'_> {
+impl<W: Write> Archive<'_, W> {
     fn append(&mut self, code: u8, bytes: &[u8]) -> io::Result<()> {
         self.require(if code == SIBLING { FORMAT } else { USUAL_FORMAT })?;
         self.output.append(&[&[code], bytes].concat())

@@ -4,6 +4,7 @@
 pub(crate) mod cluster;
 mod contents;
 mod directory;
+mod feed;
 mod file;
 pub(crate) mod loading;
 pub(crate) mod login;
@@ -16,14 +17,18 @@ use std::fs::File;
 use std::io;
 
 use archive::Format;
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, RestoreFlags, Summary, fail_over};
+use commands::backup::{
+    BackupFlags, DataCopy, DataFlag, Feed, Input, RestoreFlags, Summary, fail_over,
+};
 use commands::failure::Failure;
 use commands::file::{BackupFile, name};
+use commands::log_feed::NEEDS_CLUSTER;
 use commands::program::runtime;
 use commands::system::System;
 use node::Address;
 
 use contents::Contents;
+pub use feed::replay;
 pub use file::FORMAT;
 use file::{Archive, Destination, Record};
 use loading::Loader;
@@ -98,6 +103,17 @@ impl Backup {
                 (result, _) => return result,
             }
         }
+    }
+
+    /// Returns the feed of a continuous backup of the cluster.
+    pub fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        if self.directory.data.is_some() {
+            return Err(Failure::new(NEEDS_CLUSTER));
+        }
+        if self.format == FileKind::Rdb {
+            return Err(Failure::new("a repository has no RDB files. Leave --format rdb out"));
+        }
+        feed::open(self.cluster)
     }
 
     fn save(&self, format: Format, needed_format: &Cell<Option<Format>>) -> Result<(), Failure> {

@@ -44,7 +44,7 @@ const ADMIN: &str = "acl|deluser acl|dryrun acl|getuser acl|list acl|load acl|lo
     acl|setuser acl|users bgrewriteaof bgsave client|kill client|list client|no-evict client|pause \
     client|unblock client|unpause config debug lastsave latency monitor pfdebug pfselftest role \
     replconf save shutdown slowlog sync \
-    dynamo.follow dynamo.snapshot dynamo.users";
+    dynamo.follow dynamo.log dynamo.snapshot dynamo.users";
 
 /// The further categories of commands, where their groups and their access do not tell them.
 const FURTHER: &[(&str, &str)] = &[

@@ -38,6 +38,8 @@ pub struct Client<'a> {
     pub watches: Vec<Watch>,
     /// The rest of the snapshot that it reads.
     pub snapshot: Option<Pages>,
+    /// The rest of the response to its last question about the log.
+    pub journal: Option<Pages>,
     /// Whether it has said that its `SYNC` needs no later writes.
     pub wants_only_file: bool,
     pub reply_mode: ReplyMode,
@@ -79,6 +81,7 @@ impl<'a> Client<'a> {
             transaction: None,
             watches: Vec::new(),
             snapshot: None,
+            journal: None,
             wants_only_file: false,
             reply_mode: ReplyMode::On,
             is_muted: false,
@@ -99,6 +102,7 @@ impl<'a> Client<'a> {
         self.transaction = None;
         self.watches.clear();
         self.snapshot = None;
+        self.journal = None;
         self.reply_mode = ReplyMode::On;
         self.is_muted = false;
         let user = front.accounts.default_user();

@@ -71,6 +71,7 @@ mod front;
 pub mod fuzzing;
 mod gate;
 mod input;
+mod journal;
 mod keys;
 mod keyspace;
 mod limits;

@@ -9,7 +9,9 @@ use super::client::Client;
 use super::mailbox::lock;
 use super::monitoring::{config, info, latency};
 use super::table::Known;
-use super::{acl, clients, extensions, keyspace, publishing, scripts, sentinel, server, snapshot};
+use super::{
+    acl, clients, extensions, journal, keyspace, publishing, scripts, sentinel, server, snapshot,
+};
 
 /// The reply to `PING` without a quorum. Probes know its code from Redis' replicas.
 const CUT_OFF: &str = "MASTERDOWN This node reaches no quorum. Use another node.";
@@ -79,6 +81,7 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("dynamo.session", _) => extensions::session(caller, arguments),
         ("dynamo.pipeline", _) => client.pipeline(arguments),
         ("dynamo.snapshot", _) => snapshot::next_page(caller, &mut client.snapshot).await,
+        ("dynamo.log", _) => journal::next_page(caller, arguments, &mut client.journal).await,
         ("dynamo.follow", _) => caller.read_position(arguments).await,
         ("dynamo.users", _) => caller.front.accounts.export().await.map(Reply::bulks),
         ("dynamo.get", [key]) => extensions::get(caller, key).await,

@@ -20,7 +20,7 @@ use super::caller::Caller;
 use super::errors::unexpected;
 
 /// The size at which a page is full. A key is never split.
-const PAGE_BYTES: usize = 1 << 20;
+pub const PAGE_BYTES: usize = 1 << 20;
 
 /// The pages that a thread encodes.
 pub type Pages = Receiver<Vec<Reply>>;

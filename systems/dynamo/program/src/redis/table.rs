@@ -57,6 +57,7 @@ pub const OWN: &[(&str, i8, &str)] = &[
     ("dynamo.session", -1, "connection"),
     ("dynamo.pipeline", -1, "connection"),
     ("dynamo.snapshot", 1, "server"),
+    ("dynamo.log", -1, "server"),
     ("dynamo.follow", -1, "server"),
     ("dynamo.users", 1, "server"),
     ("dynamo.get", 2, "string"),
@@ -87,7 +88,7 @@ const NEED_LEADER: &[(&str, &str)] = &[
         "watch",
         "both sides of a partition take writes, so no node can promise that a key is unchanged",
     ),
-    ("dynamo.snapshot sync", "no node has all keys as of one moment"),
+    ("dynamo.log dynamo.snapshot sync", "no node has all keys as of one moment"),
     ("dynamo.follow", "the writes of a Redis need one order"),
     ("swapdb", "the keys of a database are on many nodes, which cannot swap them at once"),
 ];

@@ -6,6 +6,7 @@ mod bundles;
 mod connection;
 mod consistent;
 mod consistent_sample;
+mod feed;
 mod files;
 mod full_disk;
 mod gauges;

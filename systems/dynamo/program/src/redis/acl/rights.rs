@@ -98,6 +98,14 @@ impl Rights {
         if !rule.map_or(self.allows_others, |(is_allowed, _)| *is_allowed) {
             return Err(Denial::Command(entry));
         }
+        if entry.command == "dynamo.log" {
+            // The log has all keys, users and messages, and earlier rules cannot name this command.
+            self.check_words(&["dynamo.snapshot".into()])?;
+            self.check_words(&["dynamo.users".into()])?;
+            if !self.has_all_channels() {
+                return Err(Denial::Channel("*".into()));
+            }
+        }
         if entry.command == "dynamo.users" {
             // It shows the same hashes, and rules from before it existed cannot name it.
             self.check_words(&["acl".into(), "list".into()])?;
