@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
 use archive::{Change, Format, Mark, Moment, Reader};
@@ -66,10 +65,13 @@ impl Agent {
 /// Returns a moment that is apart from earlier and later writes by more than the error of a time.
 fn moment() -> Moment {
     const MARGIN: Duration = Duration::from_millis(100);
-    thread::sleep(MARGIN);
-    let now = Moment::now();
-    thread::sleep(MARGIN);
-    now
+    let after = |earlier| {
+        let look = || Some(Moment::now()).filter(|now| now.since(earlier) >= MARGIN);
+        testkit::wait_for("a later time of day", look)
+    };
+    let moment = after(Moment::now());
+    after(moment);
+    moment
 }
 
 /// Replays a stored base, and an archive whose records have a position and a change.
