@@ -31,6 +31,7 @@ mod identity;
 mod incarnation;
 mod interface;
 mod introduction;
+pub mod journal;
 mod leadership;
 mod limits;
 mod mutant;
@@ -71,6 +72,7 @@ use copies::{KeptCommands, Transfers};
 use distrust::Distrust;
 use identity::Introducing;
 use incarnation::Incarnation;
+use journal::Journal;
 use leadership::Leadership;
 use patience::PatientOrder;
 use reads::Reads;
@@ -95,6 +97,9 @@ pub struct Replica<O: Order, M: Machine> {
     has_state: bool,
     execution: Execution<M>,
     kept: KeptCommands,
+    journal: Journal,
+    /// The size of the commands that the journal keeps.
+    journal_bytes: usize,
     transfers: Transfers<O::Base, M>,
     /// `None` unless other nodes may lie; see `byzantine.rs`.
     distrust: Option<Box<Distrust<O, M>>>,
@@ -136,6 +141,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             has_state: false,
             execution: Execution::new(),
             kept: KeptCommands::default(),
+            journal: Journal::default(),
+            journal_bytes: limits::JOURNAL_BYTES,
             transfers: Transfers { offered: None, incoming: None },
             distrust: None,
             introductions: Introductions::default(),

@@ -77,6 +77,7 @@ pub struct Cluster<O: Order<Command = Ordered> = Raft<Ordered>> {
     pub nodes: BTreeMap<NodeId, Node<O>>,
     pub mutant: Option<MembershipMutant>,
     pub limits: Limits,
+    pub journal_bytes: usize,
     /// Changes the setup of Raft at each new node.
     pub tune: fn(&mut raft::Setup<Ordered>),
     /// Creates the order of a node, given its seat and the founders.
@@ -133,6 +134,7 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
             mutant: None,
             order,
             limits: Limits::default(),
+            journal_bytes: 1 << 20,
             tune: |_| {},
             isolated: Vec::new(),
             in_flight: VecDeque::new(),
@@ -154,6 +156,7 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
         let (me, founders) = (setup.me, NodeSet::first(setup.founders.len()));
         let (order, limits) = ((self.order)(self, seat(me), founders), self.limits.clone());
         let replica = Replica::with_limits(seat(me), founders, order, Default::default(), limits);
+        let replica = replica.with_journal_bytes(self.journal_bytes);
         let effects = Effects {
             now: self.now,
             random: Random::new(self.now.as_nanos() as u64 + u64::from(me.0)),
@@ -185,6 +188,13 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
         self.step(me, Event::Start);
     }
 
+    /// Returns the process that the disk of a node gives, before its start.
+    pub fn recovered(&self, node: NodeId) -> Summing<O> {
+        let mut process = self.nodes[&node].empty.clone();
+        self.records(node).iter().for_each(|record| process.recover(record.clone()));
+        process
+    }
+
     pub fn disk(&mut self, node: NodeId) -> &mut Disk<O> {
         &mut self.node(node).effects.disk
     }
@@ -214,6 +224,24 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
             Output::Exit(reason) => Some(*reason),
             _ => None,
         })
+    }
+
+    /// Returns the time, which is also the time of day.
+    pub fn now(&self) -> Duration {
+        self.now
+    }
+
+    /// Lets a node do the work that it would lend to other threads.
+    pub fn work(&mut self, me: NodeId) {
+        let Node { host: Some(host), effects, .. } = self.node(me) else { return };
+        let mut out = Out::new(Choices::Seeded(Random::new(0)));
+        let work = |process: &mut Summing<O>, out: &mut Out<Summing<O>>| {
+            while let Some(mut work) = process.take_work(true) {
+                work.run();
+                process.finish_work(work, out);
+            }
+        };
+        host.run(work, &mut out, effects);
     }
 
     pub fn leads(&self, node: NodeId) -> bool {
