@@ -72,6 +72,34 @@ impl Tree {
         Ok(())
     }
 
+    /// Visits all versions after a revision, from a position on and before a key. It opens no file
+    /// without such a version. It also visits at most one earlier version of each key in the other
+    /// layers, so that the caller can limit the work.
+    ///
+    /// # Errors
+    /// Fails as [`visit_keys`](Tree::visit_keys) does.
+    pub fn visit_after<'a>(
+        &'a self,
+        revision: i64,
+        from: Position<'_>,
+        end: Option<&'a [u8]>,
+        reader: &mut Reader<'a>,
+        mut visit: impl FnMut(Version<'a>) -> ControlFlow<()>,
+    ) -> Result<(), Missing> {
+        let files = self.files().iter().rev().filter(|file| file.newest() > revision);
+        let mut cursor = Merged::open(self.memtables(), files, from, end, reader)?;
+        while let Some(&version) = cursor.head()
+            && visit(version).is_continue()
+        {
+            cursor.advance()?;
+            let key = version.key();
+            if version.revision() <= revision && cursor.head().is_some_and(|it| it.key() == key) {
+                cursor.seek(after(key))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns a key from which an interval has at least one key, and about `count` versions at
     /// most in each layer. Returns `None` if it has no key. A backward scan goes in such steps.
     ///

@@ -9,6 +9,7 @@
 extern crate alloc;
 
 mod call;
+pub mod changes;
 pub mod feed;
 mod packed;
 pub mod report;

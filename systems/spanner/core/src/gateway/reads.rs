@@ -9,6 +9,7 @@ use core::mem;
 use bytes::Bytes;
 use lsm::tree::{Pins, Reader};
 use model::NodeId;
+use spanner_keys::changes::TimeBounds;
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
@@ -23,6 +24,13 @@ use crate::range::Budget;
 use crate::routes::{Route, Routes};
 use crate::spans::{ITEM_BYTES, Keys};
 use crate::work;
+
+/// The periods of retention for which a scan of changes may lag and still keep its versions. So a
+/// follower that asks for the same changes again and again does not stop the collection for ever.
+const MAX_HELD_RETENTIONS: u32 = 10;
+
+const NOT_UPGRADED: &str =
+    "Changes cannot be read until all nodes run release 5. Upgrade and start each of them.";
 
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -159,6 +167,9 @@ impl Gateway {
         cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
+        if let Err(refusal) = self.admit_changes(reading, local) {
+            return Some((Err(refusal), Timestamp(0)));
+        }
         while requests.flights.len() < local.settings.batches.reads
             && let Some(&first) = reading.todo.front()
         {
@@ -220,6 +231,23 @@ impl Gateway {
         }
         let at = reading.locker.is_none().then_some(reading.at);
         Some((Ok(Response::Read { at, pages: mem::take(&mut reading.pages) }), reading.newest))
+    }
+
+    /// Keeps the versions of a scan of changes while it waits. Fails if a node may lack that scan,
+    /// because that node would return rows instead.
+    fn admit_changes(&mut self, reading: &Reading, local: &Local) -> Result<(), Refusal> {
+        // A call does not mix such scans with other reads.
+        let Some(TimeBounds { since, .. }) = reading.reads.first().and_then(TimeBounds::of) else {
+            return Ok(());
+        };
+        if !local.may_use_format_6 {
+            return Err(Refusal::Unavailable(NOT_UPGRADED.into()));
+        }
+        let longest = local.settings.retention.saturating_mul(MAX_HELD_RETENTIONS);
+        if u128::from(reading.at.0.saturating_sub(since.0)) <= longest.as_micros() {
+            self.holds[0] = self.holds[0].into_iter().chain([since]).min();
+        }
+        Ok(())
     }
 
     pub(super) fn take_pages(

@@ -203,6 +203,9 @@ impl Server {
         if !matches!(outcome, Outcome::Done { .. }) && !session.seen.is_empty() {
             out.indicate(Response::Saw(id, session.seen.clone()));
         }
+        for follower in session.followers.drain(..) {
+            out.indicate(Response::Followed(id, follower.into()));
+        }
         session.feeds.drain(..).for_each(|feed| out.indicate(Response::Fed(id, feed)));
         let abort = spanner_keys::Request::Abort(session.number());
         self.sessions.remove(&id);

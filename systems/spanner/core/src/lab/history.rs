@@ -10,6 +10,7 @@ use histories::transactions::{
 use simulator::{HistoryVerdict, InterfaceEvent};
 
 use super::feeds::Feed;
+use super::followers::Follower;
 use super::interface::{Action, Remains, Request, Response};
 use super::replay;
 use super::script::{Id, Key, Mode, Observations, Outcome, REGISTERS, Script};
@@ -31,6 +32,7 @@ pub(super) struct History {
     pub(super) duplicates: BTreeMap<Id, Key>,
     pub(super) survivors: BTreeMap<Id, Remains>,
     pub(super) feeds: Vec<(Id, Feed)>,
+    pub(super) followers: Vec<(Id, Follower)>,
     /// The transactions in the order in which they begin and end. Each appears at most twice.
     events: Vec<Id>,
 }
@@ -67,6 +69,9 @@ impl History {
             }
             InterfaceEvent::Indication(_, Response::Salvaged(id, remains)) => {
                 self.survivors.insert(*id, remains.clone());
+            }
+            InterfaceEvent::Indication(_, Response::Followed(id, follower)) => {
+                self.followers.push((*id, Follower::clone(follower)));
             }
             InterfaceEvent::Indication(_, Response::Fed(id, feed)) => {
                 self.feeds.push((*id, feed.clone()));

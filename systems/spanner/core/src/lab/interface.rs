@@ -11,6 +11,7 @@ use spanner_keys::Timestamp;
 
 use super::disturbance::Disturbance;
 use super::feeds::Feed;
+use super::followers::Follower;
 use super::script::{Id, Key, Observations, Outcome, Script};
 use crate::{Advice, Node};
 
@@ -92,6 +93,8 @@ pub enum Response {
     Salvaged(Id, Remains),
     /// A job on the files of these keys will take long.
     Stalls(Range<Key>),
+    /// A transaction has read all changes between two times.
+    Followed(Id, Box<Follower>),
     /// A transaction has read a feed.
     Fed(Id, Feed),
 }
@@ -187,6 +190,7 @@ impl Display for Response {
             Response::Answer(id, true) => write!(f, "#{id} yes"),
             Response::Answer(id, false) => write!(f, "#{id} no"),
             Response::Saw(id, seen) => write!(f, "#{id} has read {} keys", seen.len()),
+            Response::Followed(id, _) => write!(f, "#{id} has read changes"),
             Response::Fed(id, _) => write!(f, "#{id} has read a feed"),
             Response::Exists(id, key) => write!(f, "#{id} finds key {key}"),
             Response::Leads(keys) => write!(f, "leads {keys:?}"),

@@ -34,6 +34,7 @@ mod deployment;
 mod disk;
 mod disturbance;
 mod feeds;
+mod followers;
 mod history;
 mod interface;
 mod invariants;
@@ -129,6 +130,7 @@ impl Family<Server> for Databases {
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
+            64..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
             61..64 => Action::Run(Script::draw_return(random)),
             47..51 => Action::Run(Script::draw_load(random)),
             51..59 => Action::Run(Script::draw_inserts(random)),
@@ -192,6 +194,8 @@ parameters! {
         /// Whether clients remove many keys, the retention is the shortest, and garbage causes no
         /// merge of files. Old removals then lie in newer files than the versions that they hide.
         removals: bool = false => [true],
+        /// Whether clients read all changes between two times, as a continuous backup does.
+        polls: bool = false,
         /// The size of a block of a file, in bytes.
         block_bytes: usize = 64 => [1, 400],
         /// The number of versions after which a page of a scan or a step of a sweep ends.

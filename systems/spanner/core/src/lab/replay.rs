@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 
 use super::history::{History, Transaction, Versions};
 use super::script::{Change, Id, Key, Mode, Outcome};
-use super::{feeds, opacity, survivors};
+use super::{feeds, followers, opacity, survivors};
 
 /// A commit with an unknown outcome.
 struct Doubtful {
@@ -55,6 +55,7 @@ pub(super) fn check(history: &History) -> Result<(), String> {
     }
     doubtful.iter_mut().try_for_each(|(id, it)| it.check(*id))?;
     feeds::check(history, &versions)?;
+    followers::check(history, &versions)?;
     survivors::check(history, &versions)?;
     opacity::check(history, &versions)
 }

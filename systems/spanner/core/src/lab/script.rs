@@ -101,6 +101,13 @@ pub enum Step {
         /// The time that it looks back, in milliseconds.
         millis: u16,
     },
+    /// Reads all recent writes of some keys, as a continuous backup does.
+    Changes {
+        /// The span.
+        keys: Range<Key>,
+        /// The time that it looks back, in milliseconds.
+        millis: u16,
+    },
     /// Reads the latest value of a key, unless that was written recently.
     Unchanged {
         /// The key.
@@ -271,6 +278,13 @@ impl Script {
         let far = random.below(KEYS.into()) as Key;
         let changes = vec![Change::Put(shared), Change::Put(far)];
         Some(Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes))
+    }
+
+    /// Draws a poll of a continuous backup. The longest ones begin before the horizon.
+    pub fn draw_poll(random: &mut Random) -> Script {
+        let keys = if random.chance(1, 2) { 0..KEYS } else { draw_keys(0, random) };
+        let step = Step::Changes { keys, millis: 100 << random.below(7) };
+        Script::new(Mode::Past(1 << random.below(9)), vec![step], Vec::new())
     }
 
     /// Draws a transaction that removes a key. A few set many keys instead.
@@ -476,6 +490,7 @@ impl Display for Script {
                 Step::Undo(keys) => write!(f, " lock and unlock {keys:?}")?,
                 Step::Downgrade(keys) => write!(f, " get and downgrade {keys:?}")?,
                 Step::Unchanged { key, millis } => write!(f, " get {key} if {millis}ms old")?,
+                Step::Changes { keys, millis } => write!(f, " changes {keys:?} of {millis}ms")?,
                 Step::Feed { keys, millis } => write!(f, " feed {keys:?} of {millis}ms")?,
                 Step::Scan { keys, limit, is_reversed, is_filtered } => {
                     let back = if *is_reversed { " back" } else { "" };

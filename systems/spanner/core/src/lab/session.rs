@@ -9,6 +9,7 @@ use spanner_keys::{
 };
 
 use super::feeds::Feed;
+use super::followers::Follower;
 use super::script::{
     Change, Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
 };
@@ -35,6 +36,9 @@ pub(super) struct Session {
     /// The current read of a feed, and those that are complete.
     feed: Option<Feed>,
     pub(super) feeds: Vec<Feed>,
+    /// The current scan of changes, and those that are complete.
+    follower: Option<Follower>,
+    pub(super) followers: Vec<Follower>,
     /// The number of parts of its commit that have succeeded.
     parts: usize,
 }
@@ -64,6 +68,8 @@ impl Session {
             savepoint: Savepoint::Unmarked,
             feed: None,
             feeds: Vec::new(),
+            follower: None,
+            followers: Vec::new(),
             parts: 0,
         }
     }
@@ -111,6 +117,9 @@ impl Session {
                 let view = View::Unchanged(self.id, self.feed_times(*millis).start);
                 return Request::Read { view, known, reads: gets(&[*key]) };
             }
+            (Some(Step::Changes { keys, millis }), _) => {
+                Vec::from_iter(self.current_follower(keys, *millis).read())
+            }
             (Some(Step::Feed { keys, millis }), _) => vec![Read::Scan(Scan {
                 span: self.rest.clone().unwrap_or_else(|| span(keys)),
                 is_reversed: false,
@@ -156,6 +165,24 @@ impl Session {
     fn feed_times(&self, millis: u16) -> Range<Timestamp> {
         let Some(View::At(at)) = self.view else { panic!("A feed needs a time in the past.") };
         Timestamp(at.0.saturating_sub(u64::from(millis) * 1_000))..at
+    }
+
+    fn current_follower(&self, keys: &Range<Key>, millis: u16) -> Follower {
+        let times = self.feed_times(millis);
+        self.follower.clone().unwrap_or_else(|| Follower::new(keys.clone(), times.start, times.end))
+    }
+
+    /// Takes a page of changes.
+    fn follow(&mut self, mut follower: Follower, page: &Page) -> Result<(), String> {
+        follower.add(page)?;
+        if follower.read().is_some() {
+            self.follower = Some(follower);
+        } else {
+            self.follower = None;
+            self.followers.push(follower);
+            self.leave_step();
+        }
+        Ok(())
     }
 
     /// Takes the result of the last call, and returns the outcome if the transaction has ended.
@@ -259,6 +286,9 @@ impl Session {
                 self.leave_step();
             }
             (Some(Step::Undo(_)), _) => _ = self.leave_step(),
+            (Some(Step::Changes { keys, millis }), [page]) => {
+                self.follow(self.current_follower(&keys, millis), page)?;
+            }
             (Some(Step::Feed { keys, millis }), [page]) => {
                 let times = self.feed_times(millis);
                 self.feed.get_or_insert(Feed::new(keys, times.start, times.end)).add(page)?;

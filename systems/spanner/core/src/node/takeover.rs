@@ -5,10 +5,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use model::{Moment, Process};
 use replica::joiner::Takeover;
 use replica::{SoleLeader, TakeoverReport};
-use spanner_keys::Timestamp;
+use spanner_keys::changes::HISTORY_KEY;
+use spanner_keys::{Read, Timestamp};
 use truetime::Voters;
 
 use super::{Node, Stage};
@@ -70,7 +72,10 @@ impl Node {
         if !matches!(report.decision, Takeover::Commit(_)) {
             return Ok(report);
         }
-        let (salvage, loss) = self.salvage(review)?;
+        let (mut salvage, loss) = self.salvage(review)?;
+        // A follower of the changes may have commits that are lost now.
+        let history = salvage.rows(&Read::Get(HISTORY_KEY.into()).span());
+        salvage.write(history.into_iter().map(|(key, _)| (key, Bytes::new())).collect());
         salvage.check_rows()?;
         report.losses.extend(loss);
         self.become_only_clock(salvage.latest());

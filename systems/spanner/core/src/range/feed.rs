@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
 use lsm::tree::{Missing, Reader};
+use spanner_keys::changes::TimeBounds;
 use spanner_keys::{Page, Read, Refusal, Timestamp, feed};
 
 use super::reads::Scanning;
@@ -12,10 +13,14 @@ use super::{Range, Seen, Target};
 use crate::spans::{Keys, between};
 
 impl Range {
-    /// Returns the refusal of a scan of the feed that may miss collected versions.
+    /// Returns the refusal of a scan of the feed, or of changes, that may miss collected versions.
     pub(crate) fn feed_refusal(&self, read: &Read) -> Option<(Refusal, Timestamp)> {
         let horizon = self.head.horizon;
-        (feed::since(read)? < horizon).then_some((Refusal::TooOld(horizon), Timestamp(0)))
+        let is_too_old = match TimeBounds::of(read) {
+            Some(bounds) => self.may_lack_changes(bounds.since),
+            None => feed::since(read)? < horizon,
+        };
+        is_too_old.then_some((Refusal::TooOld(horizon), Timestamp(0)))
     }
 
     /// Reads a page with the versions after a time.

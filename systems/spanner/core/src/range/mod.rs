@@ -10,6 +10,7 @@ mod loader;
 mod outcomes;
 mod parts;
 mod reads;
+mod recent;
 mod resizing;
 mod salvage;
 mod staging;

@@ -9,6 +9,7 @@ use core::ops::ControlFlow;
 
 use bytes::Bytes;
 use lsm::tree::{Missing, Reader};
+use spanner_keys::changes::TimeBounds;
 use spanner_keys::{Filters, Page, Read, Reducer, Refusal, Scan, Span, Timestamp, feed};
 
 use super::versions::{Entry, bounds_of, is_cleared, position, revision_of, time_of};
@@ -142,6 +143,9 @@ impl Range {
                 match feed::since(read) {
                     _ if !is_first => return Ok(None),
                     Some(since) => self.scan_feed(scanning, since)?,
+                    None if let Some(bounds) = TimeBounds::of(read) => {
+                        self.scan_changes(scanning, bounds)?
+                    }
                     None if scan.limit == 0 && !scan.is_reversed => {
                         let [_, rest] = scan.span.without(&scanning.span);
                         let page = Page { rows: Vec::new(), rest };

@@ -1,6 +1,7 @@
 //! The tests of Spanner's core.
 
 mod atomic_commit;
+mod changes;
 mod clocks;
 mod cluster;
 mod commits;

@@ -12,7 +12,7 @@ use crate::drive::{Drive, IS_CACHED, JOBS, with_drive};
 
 const ROWS: usize = 60;
 
-fn settings() -> Settings {
+pub fn settings() -> Settings {
     Settings {
         is_balancing: false,
         memory_bytes: 16_000,
@@ -33,7 +33,7 @@ fn fill(cluster: &mut Cluster, prefix: &str) {
 }
 
 /// Returns a cluster with rows in the files of a range from `m` on, which the first node leads.
-fn with_files(nodes: usize, settings: Settings) -> Cluster {
+pub fn with_files(nodes: usize, settings: Settings) -> Cluster {
     let mut cluster = Cluster::with(nodes, settings, None, 1);
     cluster.split("m", 0);
     fill(&mut cluster, "m");
@@ -47,7 +47,7 @@ fn used(node: u16) -> usize {
     with_drive(node, |drive| drive.used())
 }
 
-fn gauge(cluster: &Cluster, node: u16, name: &str) -> i64 {
+pub fn gauge(cluster: &Cluster, node: u16, name: &str) -> i64 {
     cluster.node(node).report().gauges.iter().find(|it| it.0 == name).unwrap().2
 }
 
