@@ -14,7 +14,7 @@ use bytes::Bytes;
 use spanner_keys::Timestamp;
 use spanner_values::{Result, quote_name};
 
-use crate::catalog::{self, Object, lease_key};
+use crate::catalog::{self, lease_key};
 use crate::login::Login;
 use crate::settings::Settings;
 use crate::store::{Access, Transaction};
@@ -61,7 +61,8 @@ impl Database {
             }
         }
         for schema in unused {
-            if self.drop_temporary_schema(schema, catalog.database_of(schema.oid)).await.is_err() {
+            let database = catalog.database_of(schema.oid);
+            if self.drop_temporary_schema(&schema.name, database).await.is_err() {
                 // Another transaction has locked it, or the catalog's header.
                 break;
             }
@@ -93,11 +94,11 @@ impl Database {
         Ok(Duration::from_micros(self.map.now().0.saturating_sub(renewed)) > LEASE)
     }
 
-    async fn drop_temporary_schema(&self, schema: &Object, database: u32) -> Result<()> {
+    pub(crate) async fn drop_temporary_schema(&self, name: &str, database: u32) -> Result<()> {
         let timeout = ("statement_timeout".into(), STEP_PATIENCE.as_millis().to_string());
         let login = Login { database, ..Login::default() };
         let mut session = Session::new(&self.with_login(login), Settings::new(&[timeout])?);
-        let statement = format!("DROP SCHEMA IF EXISTS {} CASCADE", quote_name(&schema.name));
+        let statement = format!("DROP SCHEMA IF EXISTS {} CASCADE", quote_name(name));
         session.query(&statement, &mut Nobody).await
     }
 

@@ -13,6 +13,9 @@ use super::rights::{Properties, Securable};
 /// PostgreSQL's first OID for the objects of users.
 pub const FIRST_OID: u32 = 16_384;
 
+/// PostgreSQL's limit on a name.
+pub const MAX_NAME_BYTES: usize = 63;
+
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Relation {
     Table(Arc<Table>),

@@ -7,12 +7,10 @@ use spanner_syntax::ast::{Name, ObjectKind};
 use spanner_values::{Error, Result, code, error, fail};
 
 use crate::catalog::{
-    ALL_DATABASES, Class, Object, Properties, Relation, TEMPORARY_SCHEMA, Table, privilege,
+    ALL_DATABASES, Class, MAX_NAME_BYTES, Object, Properties, Relation, TEMPORARY_SCHEMA, Table,
+    privilege,
 };
 use crate::run::SessionState;
-
-/// PostgreSQL's limit.
-const MAX_NAME_BYTES: usize = 63;
 
 /// The schema and the name of a new relation or type.
 pub struct Place {
