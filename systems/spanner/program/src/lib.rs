@@ -26,7 +26,11 @@ mod users;
 
 use std::process::ExitCode;
 
+#[doc(hidden)]
+pub use backup::feed_of;
+pub use backup::replay::replay;
 pub use backup::steps::{Failed, Outcome, Step};
+use commands::backup::{Feed, Replay};
 use commands::failure::Failure;
 use commands::system::{OwnCommand, main_with};
 
@@ -35,19 +39,26 @@ use commands::system::{OwnCommand, main_with};
 enum Command {
     /// Save the whole database, as of one timestamp
     Backup(backup::Backup),
-    /// Load a backup into a new cluster
+    /// Load a backup into a new cluster, or a part of it under another name
     Restore(backup::Restore),
     /// Set the password of a user, or remove one
     User(users::User),
 }
 
 impl OwnCommand for Command {
+    const REPLAY: Option<Replay> = Some(backup::replay::replay);
+
     fn run(self) -> Result<(), Failure> {
         match self {
             Command::Backup(command) => command.run(),
             Command::Restore(command) => command.run(),
             Command::User(command) => command.run(),
         }
+    }
+
+    fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        let Command::Backup(command) = self else { unreachable!("Only a backup has a feed.") };
+        command.into_feed()
     }
 }
 

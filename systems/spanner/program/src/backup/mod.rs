@@ -2,7 +2,12 @@
 //!
 //! A cluster creates no tables while a restore into it is incomplete.
 
+mod calls;
+mod feed;
 pub mod format;
+mod import;
+mod members;
+pub mod replay;
 pub mod slices;
 pub mod steps;
 
@@ -11,7 +16,7 @@ use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 use commands::backup::{
-    BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary, check_interrupt,
+    BackupFlags, DataCopy, DataFlag, Feed, Input, Output, RestoreFlags, Summary, check_interrupt,
     fail_over,
 };
 use commands::failure::Failure;
@@ -21,7 +26,10 @@ use node::Address;
 use spanner_keys::{Page, Span, Timestamp};
 use spanner_sql::CATALOG_END;
 
+use self::feed::ClusterFeed;
 use self::format::{FORMAT, Rows, for_each_block};
+use self::import::ImportFlags;
+use self::members::Members;
 use self::steps::{Failed, Step};
 use crate::flags::Spanner;
 use crate::scram::{Verifier, nonce, random};
@@ -36,9 +44,12 @@ const EXAMPLES: &str = "\
 A backup is a read-only transaction: it has every commit that was acknowledged before it began, and
 does not block clients. `restore` checks the whole file first. It needs a new, empty cluster with
 any number of nodes, where all tables then appear at once. If it is interrupted, run it again.
+With --as, it adds one database or table under another name, and the cluster may be in use.
 
   synod backup monday.backup
-  synod restore monday.backup --endpoints 10.0.0.1:5433";
+  synod restore monday.backup --endpoints 10.0.0.1:5433
+  synod restore monday.backup --database shop --as shop_before
+  synod restore monday.backup --database shop --table accounts --as accounts_before";
 
 /// The arguments of `backup`.
 #[derive(clap::Args)]
@@ -67,6 +78,8 @@ pub struct Backup {
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
+    #[command(flatten)]
+    part: ImportFlags,
     /// The peer addresses of some members. If one fails, the next takes over
     #[arg(
         long,
@@ -103,11 +116,27 @@ impl Backup {
             Ok(save(&contact, output)?.describe().saved_in(&self.flags.file))
         })
     }
+
+    /// Returns the feed of the cluster.
+    pub fn into_feed(self) -> Result<Box<dyn Feed>, Failure> {
+        if self.directory.data.is_some() {
+            return Err(Failure::new("a continuous backup reads a running cluster, not --data"));
+        }
+        Ok(Box::new(ClusterFeed(Members::new(&self.endpoints, &self.operator)?)))
+    }
 }
 
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
-        self.flags.restore(&FORMAT, check, Contents::describe, |input, contents| {
+        let describe = |(contents, _): &(Contents, Rows)| contents.describe();
+        self.flags.restore(&FORMAT, check, describe, |input, (contents, catalog)| {
+            if let Some(import) = self.part.import(catalog) {
+                fail_over(&self.endpoints, |endpoint| {
+                    greet(&self.operator.contact::<Spanner>(Some(endpoint.clone()))?)
+                })?;
+                let members = Members::new(&self.endpoints, &self.operator)?;
+                return import::run(&members, &import, input, &contents);
+            }
             fail_over(&self.endpoints, |endpoint| {
                 input.rewind()?;
                 load(&self.operator.contact::<Spanner>(Some(endpoint.clone()))?, input)
@@ -125,6 +154,14 @@ impl Contents {
     }
 }
 
+/// Returns the feed of `backup` with some arguments, for tests.
+pub fn feed_of(arguments: &[&str]) -> Result<Box<dyn Feed>, Failure> {
+    let command = <Backup as clap::Args>::augment_args(clap::Command::new("backup"));
+    let matches = command.no_binary_name(true).try_get_matches_from(arguments);
+    let backup = matches.and_then(|it| <Backup as clap::FromArgMatches>::from_arg_matches(&it));
+    backup.map_err(|why| Failure::new(why.to_string()))?.into_feed()
+}
+
 fn save(contact: &Contact, output: &mut Output) -> io::Result<Contents> {
     let (at, mut page) = begin(contact, &Step::Read(None, Span::default()))?;
     output.append(&at.0.to_le_bytes())?;
@@ -133,17 +170,20 @@ fn save(contact: &Contact, output: &mut Output) -> io::Result<Contents> {
         output.append(&postcard::to_vec(&page.rows).map_err(io::Error::other)?)?;
         keys += page.rows.len();
         let Some(rest) = page.rest else { return Ok(Contents { at, keys }) };
-        (_, page) = repeat(contact, &Step::Read(Some(at), rest))?;
+        (_, page) = run(contact, &Step::Read(Some(at), rest))?;
     }
 }
 
-fn check(input: &mut Input) -> io::Result<Contents> {
+/// Returns the contents of a backup, and its catalog.
+fn check(input: &mut Input) -> io::Result<(Contents, Rows)> {
     let mut keys = 0;
+    let mut catalog = Rows::new();
     let at = for_each_block(input, |rows| {
         keys += rows.len();
+        catalog.extend(rows.into_iter().filter(|(key, _)| key[..] < *CATALOG_END));
         Ok(())
     })?;
-    Ok(Contents { at, keys })
+    Ok((Contents { at, keys }, catalog))
 }
 
 fn load(contact: &Contact, input: &mut Input) -> io::Result<()> {
@@ -152,14 +192,20 @@ fn load(contact: &Contact, input: &mut Input) -> io::Result<()> {
     begin(contact, &Step::Begin(number))?;
     for_each_block(input, |mut rows| {
         catalog.extend(rows.extract_if(.., |(key, _)| key[..] < *CATALOG_END));
-        repeat(contact, &Step::Load(number, rows)).map(drop)
+        run(contact, &Step::Load(number, rows)).map(drop)
     })?;
-    repeat(contact, &Step::Publish(number, catalog)).map(drop)
+    run(contact, &Step::Publish(number, catalog)).map(drop)
 }
 
 /// Runs the first step. A wrong address fails at once.
 fn begin(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
-    contact.ask(&[slices::QUESTION]).map_err(|why| {
+    greet(contact)?;
+    run(contact, step)
+}
+
+/// Fails unless the address is the peer port of a node.
+fn greet(contact: &Contact) -> io::Result<()> {
+    contact.ask(&[slices::QUESTION]).map(drop).map_err(|why| {
         // A refused credential shows that the port is right, and its text names the flag to use.
         if why.contains("--peer-token-file") {
             return io::Error::other(why);
@@ -167,21 +213,22 @@ fn begin(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
         let hint = "Name the peer port of a running member, not its client port. If the nodes \
                     use TLS, this command needs the same flags";
         io::Error::other(format!("it does not answer: {why}. {hint}"))
-    })?;
-    repeat(contact, step)
+    })
 }
 
-fn repeat(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
+fn run(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
+    repeat(|| slices::ask(contact, step))
+}
+
+fn repeat<T>(attempt: impl Fn() -> Result<T, Failed>) -> io::Result<T> {
     let began = Instant::now();
     let mut backoff = BACKOFF;
     loop {
         check_interrupt()?;
-        match slices::ask(contact, step) {
+        match attempt() {
             Ok(outcome) => return Ok(outcome),
             Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => park_timeout(backoff.pause()),
-            Err(Failed::ForNow(why) | Failed::ForGood(why)) => {
-                return Err(io::Error::other(why));
-            }
+            Err(failed) => return Err(failed.into()),
         }
     }
 }

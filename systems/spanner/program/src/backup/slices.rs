@@ -9,9 +9,11 @@ use bytes::Bytes;
 use commands::system::Contact;
 use node::peers::MAX_QUESTION;
 use node::request_queue::lock;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use spanner_sql::{Database, Map};
 
+use super::calls::{Call, Reply};
 use super::steps::{Failed, Outcome, Step};
 use crate::scram::random;
 
@@ -27,6 +29,8 @@ const MAX_BUFFERS: usize = 4;
 /// The greatest size of a step: a block, or the whole catalog.
 const MAX_STEP_BYTES: usize = 256 << 20;
 
+const NOT_UPGRADED: &str = "it runs release 4 or an earlier one. Upgrade all nodes first";
+
 #[derive(Serialize, Deserialize)]
 enum Question {
     /// Appends to a buffer that has this length.
@@ -35,6 +39,8 @@ enum Question {
     Run(u64),
     /// Returns the slice at this offset. One that is not full is the last.
     Fetch(u64, usize),
+    /// Like `Run`, for a call. Only a node that does not know it returns no slice.
+    Call(u64),
 }
 
 /// The buffers of a node, each with the random number that its command has chosen.
@@ -43,21 +49,37 @@ pub struct Buffers(Mutex<VecDeque<(u64, Vec<u8>)>>);
 
 /// Runs a step at a node.
 pub fn ask(contact: &Contact, step: &Step) -> Outcome {
+    exchange(contact, step, Question::Run)
+}
+
+/// Runs a call at a node.
+pub fn call(contact: &Contact, call: &Call) -> Result<Reply, Failed> {
+    exchange(contact, call, Question::Call)
+}
+
+fn exchange<T: DeserializeOwned>(
+    contact: &Contact,
+    request: &impl Serialize,
+    run: fn(u64) -> Question,
+) -> Result<T, Failed> {
     let invalid =
         |_| Failed::ForGood("its answer is invalid. Use the same version of Synod".into());
     let ask = |question: Question| {
-        let question = postcard::serialize_with_flavor(&question, vec![QUESTION]);
-        let question = question.expect("A question has an encoding.");
-        let answer = contact.ask(&question).map_err(Failed::ForNow)?;
+        let bytes = postcard::serialize_with_flavor(&question, vec![QUESTION]);
+        let bytes = bytes.expect("A question has an encoding.");
+        let answer = contact.ask(&bytes).map_err(Failed::ForNow)?;
         let slice: Option<Bytes> = postcard::from_bytes(&answer).map_err(invalid)?;
-        slice.ok_or_else(|| Failed::ForNow("it has no room for the request".into()))
+        slice.ok_or_else(|| match question {
+            Question::Call(_) => Failed::ForGood(NOT_UPGRADED.into()),
+            _ => no_room(),
+        })
     };
     let number = u64::from_ne_bytes(random());
-    let step = postcard::to_vec(step).expect("A step has an encoding.");
-    for (index, slice) in step.chunks(SLICE).enumerate() {
+    let request = postcard::to_vec(request).expect("A request has an encoding.");
+    for (index, slice) in request.chunks(SLICE).enumerate() {
         ask(Question::Append(number, index * SLICE, Bytes::copy_from_slice(slice)))?;
     }
-    let (mut outcome, mut question) = (Vec::new(), Question::Run(number));
+    let (mut outcome, mut question) = (Vec::new(), run(number));
     loop {
         let slice = ask(question)?;
         outcome.extend_from_slice(&slice);
@@ -66,6 +88,10 @@ pub fn ask(contact: &Contact, step: &Step) -> Outcome {
         }
         question = Question::Fetch(number, outcome.len());
     }
+}
+
+fn no_room() -> Failed {
+    Failed::ForNow("it has no room for the request".into())
 }
 
 impl Buffers {
@@ -83,6 +109,15 @@ impl Buffers {
                 Question::Run(number) => {
                     let step: Step = postcard::from_bytes(&self.take(number)?).ok()?;
                     let outcome = step.run(map, database.begin()).await;
+                    self.slice(number, postcard::to_vec(&outcome).ok()?, 0)
+                }
+                Question::Call(number) => {
+                    let outcome = match self.take(number) {
+                        Some(call) => {
+                            postcard::from_bytes::<Call>(&call).ok()?.run(map, database).await
+                        }
+                        None => Err(no_room()),
+                    };
                     self.slice(number, postcard::to_vec(&outcome).ok()?, 0)
                 }
                 Question::Fetch(number, offset) => self.slice(number, self.take(number)?, offset),

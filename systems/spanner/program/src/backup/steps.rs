@@ -1,7 +1,10 @@
 //! The steps of a backup and of a restore, as a node runs them on the map. Each can be repeated.
 
+use std::{fmt, io};
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use spanner_keys::changes::HISTORY_KEY;
 use spanner_keys::{
     Lock, Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, Transaction, View, Write,
 };
@@ -15,11 +18,14 @@ const RESTORE: Bytes = Bytes::from_static(RESTORE_KEY);
 /// The key after it, which holds the number of the restore that has ended.
 const RESTORED: Bytes = Bytes::from_static(b"\xff\xff\xff\xffrestored");
 
+/// A restore removes this key, so that a continuous backup begins with a new base.
+pub(super) const HISTORY: Bytes = Bytes::from_static(HISTORY_KEY);
+
 /// The rows that one step of a backup asks for. The map returns fewer if they are large.
 const PAGE_ROWS: u32 = 8192;
 
 /// These steps use no schema, so no fence concerns them.
-const KNOWN: Timestamp = Timestamp(u64::MAX);
+pub(super) const KNOWN: Timestamp = Timestamp(u64::MAX);
 
 /// A step.
 #[derive(Serialize, Deserialize)]
@@ -68,7 +74,8 @@ impl Step {
             }
             Step::Begin(number) => {
                 let tables = Span { start: CATALOG_END.into(), end: Some(RESTORE) };
-                (None, vec![Write::Clear(tables), Write::Put(RESTORE, encode(number))])
+                let begun = Write::Put(RESTORE, encode(number));
+                (None, vec![Write::Clear(tables), begun, Write::Delete(HISTORY)])
             }
             Step::Load(number, rows) => (Some(number), put(rows).collect()),
             Step::Publish(number, rows) => {
@@ -78,7 +85,12 @@ impl Step {
                     return Ok((at, Page::default()));
                 }
                 let ended = Write::Put(RESTORED, encode(number));
-                let end = [Write::Delete(RESTORE), ended, Write::Fence(Span::default())];
+                let end = [
+                    Write::Delete(RESTORE),
+                    Write::Delete(HISTORY),
+                    ended,
+                    Write::Fence(Span::default()),
+                ];
                 (Some(number), put(rows).chain(end).collect())
             }
         };
@@ -111,7 +123,7 @@ async fn check(map: &dyn Map, transaction: Transaction, owner: Option<u64>) -> R
     }
 }
 
-async fn read(map: &dyn Map, view: View, read: Read) -> Outcome {
+pub(super) async fn read(map: &dyn Map, view: View, read: Read) -> Outcome {
     match map.call(Request::Read { view, known: KNOWN, reads: vec![read] }).await? {
         Response::Read { at, mut pages } => {
             Ok((at.unwrap_or_default(), pages.pop().ok_or_else(unexpected)?))
@@ -128,8 +140,21 @@ fn encode(number: u64) -> Bytes {
     Bytes::copy_from_slice(&number.to_be_bytes())
 }
 
-fn unexpected() -> Failed {
+pub(super) fn unexpected() -> Failed {
     Failed::ForGood("the map has given a response to another kind of call".into())
+}
+
+impl fmt::Display for Failed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Failed::ForNow(why) | Failed::ForGood(why)) = self;
+        f.write_str(why)
+    }
+}
+
+impl From<Failed> for io::Error {
+    fn from(failed: Failed) -> io::Error {
+        io::Error::other(failed.to_string())
+    }
 }
 
 impl From<Refusal> for Failed {

@@ -2,12 +2,14 @@
 
 mod blockers;
 mod client;
+mod continuous;
 mod credentials;
 mod decoders;
 mod encodings;
 mod faults;
 mod files;
 mod full_disk;
+mod imports;
 mod large_work;
 mod limits;
 mod localities;

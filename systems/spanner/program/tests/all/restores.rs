@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use spanner_keys::{Request, Span, Timestamp, Write};
 use spanner_sql::{
-    CATALOG_END, Client, Database, Limits, Map, MemoryMap, Message, Result, Task,
-    review_recent_rows, review_survivor,
+    CATALOG_END, Client, Database, Import, ImportPlace, Limits, Map, MemoryMap, Message, Result,
+    Task, review_recent_rows, review_survivor,
 };
 use synod_spanner::{Outcome, Step};
 
@@ -181,4 +181,64 @@ fn a_survivor_skips_the_values_that_no_integer_column_shows() {
         "INSERT INTO t SELECT md5(nextval('s')::text) FROM generate_series(1, 5)",
         [6, 1 << 25],
     );
+}
+
+/// Returns the import of the table `t` of a node as `copy`, and the rows of that node.
+fn import_of(node: &Node, number: u64) -> (Import, Vec<(Bytes, Bytes)>) {
+    let all = node.rows(&Span::default()).into_iter();
+    let mut import = Import::default();
+    let rows;
+    (import.catalog, rows) = all.partition(|it| it.0[..] < *CATALOG_END);
+    import.number = number;
+    import.database = "postgres".into();
+    import.table = Some("t".into());
+    import.name = "copy".into();
+    (import, rows)
+}
+
+/// Begins an import, and loads its rows.
+fn load(node: &Node, import: &Import, rows: &[(Bytes, Bytes)]) -> ImportPlace {
+    let place = wait(node.1.begin_import(import)).unwrap();
+    let moved = rows.iter().filter_map(|(key, value)| Some((place.key_for(key)?, value.clone())));
+    wait(node.1.load_import(place.schema, moved.collect())).unwrap();
+    place
+}
+
+#[test]
+fn each_step_of_an_import_can_be_repeated_and_only_the_last_shows_the_table() {
+    let node = Node::new();
+    node.query("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t DEFAULT VALUES").unwrap();
+    let (import, rows) = import_of(&node, 1);
+    let place = load(&node, &import, &rows);
+    node.query("CREATE TABLE meanwhile (id serial PRIMARY KEY)").unwrap();
+    assert_eq!(load(&node, &import, &rows).schema, place.schema);
+    assert_eq!(node.query("TABLE copy"), Err("42P01"));
+    wait(node.1.end_import(&import, &place)).unwrap();
+    wait(node.1.end_import(&import, &place)).unwrap();
+    wait(node.1.load_import(place.schema, Vec::new())).unwrap_err();
+    wait(node.1.abandon_import(import.number)).unwrap();
+    assert!(node.holds("(SELECT count(*) FROM copy) = 1 AND NOT EXISTS (TABLE meanwhile)"));
+}
+
+#[test]
+fn an_import_that_has_lost_its_name_or_its_lease_leaves_no_row() {
+    let node = Node::new();
+    node.query("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t DEFAULT VALUES").unwrap();
+    let count = node.rows(&Span::default()).len();
+    let (import, rows) = import_of(&node, 1);
+    let place = load(&node, &import, &rows);
+    node.query("CREATE VIEW copy AS SELECT").unwrap();
+    assert_eq!(wait(node.1.end_import(&import, &place)).unwrap_err().code, "42P07");
+    wait(node.1.abandon_import(import.number)).unwrap();
+    node.query("DROP VIEW copy").unwrap();
+    assert_eq!(node.rows(&Span::default()).len(), count);
+
+    let place = load(&node, &import, &rows);
+    wait(node.1.review_temporary_schemas(true));
+    wait(node.1.load_import(place.schema, Vec::new())).unwrap();
+    wait(node.0.sleep(std::time::Duration::from_secs(301)));
+    wait(node.1.review_temporary_schemas(true));
+    assert_eq!(node.rows(&Span::default()).len(), count);
+    assert_eq!(wait(node.1.load_import(place.schema, Vec::new())).unwrap_err().code, "55000");
+    assert_eq!(wait(node.1.end_import(&import, &place)).unwrap_err().code, "55000");
 }

@@ -1,0 +1,87 @@
+//! A cluster as a continuous backup reads it. A position is a timestamp, and a base is an ordinary
+//! backup. The nodes keep nothing for a feed but versions, so any of them can continue it.
+
+use std::fs::File;
+use std::io::{self, Seek};
+use std::time::Duration;
+
+use archive::{Change, Mark, Moment, Writer};
+use commands::backup::{Feed, FeedError, Summary};
+use spanner_keys::changes::Cursor;
+use spanner_keys::{Span, Timestamp};
+use spanner_sql::RESTORE_KEY;
+
+use super::Contents;
+use super::calls::{Call, Reply};
+use super::format::FORMAT;
+use super::members::Members;
+use super::steps::unexpected;
+
+/// The pause between two polls. Each renews the lease of every range, which is one entry of its log.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// The feed of the cluster with some members.
+pub struct ClusterFeed(pub Members);
+
+impl Feed for ClusterFeed {
+    fn save_base(&self, mut file: &File, began: &mut dyn FnMut(Mark)) -> io::Result<Summary> {
+        let Reply::Present { history, at } = self.0.call(&Call::Present.into())? else {
+            return Err(unexpected().into());
+        };
+        began(mark(history, at));
+        file.rewind()?;
+        let mut output = Writer::new(file, &FORMAT)?;
+        output.append(&at.0.to_le_bytes())?;
+        let mut keys = 0;
+        let mut rest = Some(Span::default());
+        while let Some(span) = rest {
+            let page = match self.0.insist(Call::Rows { history, at, span })? {
+                Reply::Rows(page) => page,
+                Reply::Gap(why) => return Err(io::Error::other(why)),
+                _ => return Err(unexpected().into()),
+            };
+            output.append(&postcard::to_vec(&page.rows).map_err(io::Error::other)?)?;
+            keys += page.rows.len();
+            rest = page.rest;
+        }
+        output.finish(&[])?;
+        Ok(Contents { at, keys }.describe())
+    }
+
+    fn read_changes(
+        &self,
+        after: Mark,
+        take: &mut dyn FnMut(Change) -> io::Result<()>,
+    ) -> Result<Mark, FeedError> {
+        let history = after.history;
+        let since = Timestamp(after.position);
+        let cursors =
+            vec![Cursor::new(Span { end: Some(RESTORE_KEY.into()), ..Span::default() }, since)];
+        let first = Call::Changes { history, at: None, cursors };
+        let mut reply = self.0.call(&first.into()).map_err(io::Error::from)?;
+        loop {
+            let (at, changes, rest) = match reply {
+                Reply::Changes { at, changes, rest } => (at, changes, rest),
+                Reply::Gap(why) => return Err(FeedError::Gap(why)),
+                _ => return Err(io::Error::from(unexpected()).into()),
+            };
+            for change in changes {
+                let bytes = postcard::to_vec(&change.edit).map_err(io::Error::other)?;
+                take(Change::new(change.at.0, Moment::from_micros(change.at.0), bytes))?;
+            }
+            if rest.is_empty() {
+                // The last poll may have had a node with a wider bound on its clock.
+                return Ok(mark(history, at.max(since)));
+            }
+            reply = self.0.insist(Call::Changes { history, at: Some(at), cursors: rest })?;
+        }
+    }
+
+    fn interval(&self) -> Duration {
+        INTERVAL
+    }
+}
+
+fn mark(history: u64, at: Timestamp) -> Mark {
+    Mark::new(history, at.0, Moment::from_micros(at.0))
+}
