@@ -3,7 +3,6 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use commands::backup::{Input, Summary, check_interrupt};
 use spanner_sql::{Import, ImportPlace};
 
@@ -75,8 +74,7 @@ fn load(members: &Members, place: &ImportPlace, input: &mut Input) -> io::Result
     let mut renewed = Instant::now();
     for_each_block(input, |block| {
         check_interrupt()?;
-        let moved = |(key, value): (Bytes, Bytes)| Some((place.key_for(&key)?, value));
-        let rows = Rows::from_iter(block.into_iter().filter_map(moved));
+        let rows = Rows::from_iter(block.into_iter().filter_map(|row| place.renumber(row)));
         keys += rows.len();
         if !rows.is_empty() || renewed.elapsed() > RENEWAL_PERIOD {
             members.insist(Call::LoadImport(place.schema, rows))?;

@@ -15,7 +15,7 @@ const SHOP: &str = "
     CREATE TABLE accounts (
         id serial PRIMARY KEY, number int GENERATED ALWAYS AS IDENTITY, owner citext REFERENCES owners,
         balance amount DEFAULT 5 CHECK (balance < 1000), moods mood[] DEFAULT '{glad}', note text);
-    CREATE UNIQUE INDEX doubled ON accounts (twice(number));
+    CREATE UNIQUE INDEX doubled ON accounts (twice(number)); CREATE INDEX ON accounts USING gin (moods);
     INSERT INTO accounts (owner, balance, note) VALUES ('ann', 10, repeat('x', 1200000)), ('bob', 20, '');
     CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
         AS $$ BEGIN NEW.note := 'stamped'; RETURN NEW; END $$;
@@ -84,6 +84,7 @@ fn assert_is_shop(client: &mut Client) {
     assert_eq!(client.rows("SELECT length(note) FROM accounts ORDER BY id"), "1200000 0");
     assert_eq!(client.rows("SELECT id FROM other.rich; TABLE total; TABLE events"), "2 30 1");
     assert_eq!(client.rows("SELECT paired(a) FROM accounts a WHERE twice(number) = 4"), "(2,glad)");
+    assert_eq!(client.rows("SELECT sum(id) FROM accounts WHERE moods @> '{glad}'"), "3");
     assert_eq!(client.rows("SET ROLE ann; SELECT id FROM accounts; RESET ROLE"), "1");
     let insert = "INSERT INTO accounts (owner) VALUES ('ANN') RETURNING (id > 2) || note";
     assert_eq!(client.rows(insert), "truestamped");
@@ -147,7 +148,7 @@ fn a_table_returns_with_its_rules_and_only_its_owner_has_rights() {
     let names = "SELECT relname FROM pg_class WHERE relname ~ '^before_' ORDER BY 1";
     assert_eq!(
         shop.client.rows(names),
-        "before_doubled before_id_seq before_number_seq before_pkey"
+        "before_doubled before_id_seq before_moods_idx before_number_seq before_pkey"
     );
 }
 

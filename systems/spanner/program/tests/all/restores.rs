@@ -199,7 +199,7 @@ fn import_of(node: &Node, number: u64) -> (Import, Vec<(Bytes, Bytes)>) {
 /// Begins an import, and loads its rows.
 fn load(node: &Node, import: &Import, rows: &[(Bytes, Bytes)]) -> ImportPlace {
     let place = wait(node.1.begin_import(import)).unwrap();
-    let moved = rows.iter().filter_map(|(key, value)| Some((place.key_for(key)?, value.clone())));
+    let moved = rows.iter().filter_map(|row| place.renumber(row.clone()));
     wait(node.1.load_import(place.schema, moved.collect())).unwrap();
     place
 }

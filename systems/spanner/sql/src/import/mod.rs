@@ -1,7 +1,7 @@
 //! Adds one database or table of a backup to a running cluster, under another name.
 //!
-//! No row or index entry holds an OID, except at the start of its key. So an *import* copies the
-//! keys as they are, with new OIDs. It has three steps, and each can be repeated:
+//! An OID stands only at the start of a key, and of the row's key in an index entry. So an *import*
+//! replaces those, and copies all else as it is. It has three steps, and each can be repeated:
 //!
 //! 1. It reserves the OIDs. A temporary schema gets an empty *placeholder* table for each relation.
 //! 2. It loads the rows in many transactions, each of which renews the lease of that schema.
@@ -29,7 +29,7 @@ use crate::catalog::{
     Catalog, CatalogLocks, Class, FIRST_DATABASE, FIRST_OID, Kind, MAX_NAME_BYTES, Namespace,
     Object, Properties, Relation, SUPERUSER, Table, TypeOid, lease_key,
 };
-use crate::store::{Transaction, refusal_error, related_change};
+use crate::store::{CHUNK_INDEX, Transaction, refusal_error, related_change};
 use crate::{Database, Task};
 
 /// The time for which a step may wait. Its caller waits for 10 s.
@@ -90,11 +90,16 @@ struct Plan {
 }
 
 impl ImportPlace {
-    /// Returns the key that a key of the backup gets, if it belongs to the import.
-    pub fn key_for(&self, key: &[u8]) -> Option<Bytes> {
+    /// Returns a key and a value of the backup with their new OIDs, if they belong to the import.
+    pub fn renumber(&self, (key, value): (Bytes, Bytes)) -> Option<(Bytes, Bytes)> {
         let (oid, rest) = key.split_first_chunk()?;
-        let new = self.relations.get(&u32::from_be_bytes(*oid))?;
-        Some([&new.to_be_bytes(), rest].concat().into())
+        let new = self.relations.get(&u32::from_be_bytes(*oid))?.to_be_bytes();
+        let is_index_entry = rest.first().is_some_and(|it| ![0, CHUNK_INDEX].contains(it));
+        let value = match value.strip_prefix(oid) {
+            Some(row_key) if is_index_entry => [&new, row_key].concat().into(),
+            _ => value,
+        };
+        Some(([&new, rest].concat().into(), value))
     }
 }
 
@@ -105,8 +110,11 @@ impl Database {
             let mut transaction = self.import_transaction();
             transaction.require_release_5("a restore under another name").await?;
             transaction.refresh(Timestamp::default()).await?;
-            // An odd OID of the schema would save one.
-            let count = import.plan(&transaction.snapshot.catalog, FIRST_OID)?.end - FIRST_OID;
+            let latest = &transaction.snapshot.catalog;
+            // A schema with an odd OID needs one less.
+            let unused =
+                (FIRST_OID + latest.header.assigned_oids + 1).next_multiple_of(TypeOid::STRIDE);
+            let count = import.plan(latest, unused)?.end - unused;
             let claim = transaction.claim_oids(count).await?;
             transaction.lock_catalog().await?;
             let mut catalog = Catalog::clone(&transaction.snapshot.catalog);
@@ -133,7 +141,7 @@ impl Database {
         })
     }
 
-    /// Writes rows with the keys of [`ImportPlace::key_for`], and renews the lease of their import.
+    /// Writes rows from [`ImportPlace::renumber`], and renews the lease of their import.
     pub fn load_import(&self, schema: u32, rows: Vec<(Bytes, Bytes)>) -> Task<'_, Result<()>> {
         Box::pin(async move {
             let mut transaction = self.import_transaction();
