@@ -17,7 +17,7 @@ use super::format::FORMAT;
 use super::members::Members;
 use super::steps::unexpected;
 
-/// The pause between two polls. Each renews the lease of every range, which is one entry of its log.
+/// The pause between two polls. Each renews the lease of every range, with one log entry.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The feed of the cluster with some members.

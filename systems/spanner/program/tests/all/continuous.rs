@@ -111,7 +111,7 @@ fn a_replay_equals_the_ordinary_backup_of_its_moment_although_a_node_is_killed()
         scope.spawn(|| transfer(&address, &is_stopped));
         for (number, statement) in [
             "CREATE TABLE notes (id serial PRIMARY KEY, text text)",
-            "INSERT INTO notes (text) SELECT repeat(md5(n::text), 50) FROM generate_series(1, 2000) n",
+            "INSERT INTO notes (text) SELECT repeat(n::text, 500) FROM generate_series(1, 2000) n",
             "CREATE INDEX ON notes (md5(text)); DELETE FROM notes WHERE id % 3 = 0",
             "TRUNCATE notes; INSERT INTO notes (text) VALUES ('again')",
             "DROP TABLE notes",
@@ -130,7 +130,9 @@ fn a_replay_equals_the_ordinary_backup_of_its_moment_although_a_node_is_killed()
             states.push(state_of(&path));
             repository.poll().unwrap();
             if client.responses().contains("E:") {
-                wait_for(statement, || (!client.query(statement).responses().contains("E:")).then_some(()));
+                wait_for(statement, || {
+                    (!client.query(statement).responses().contains("E:")).then_some(())
+                });
             }
             let path = directory.path().join(format!("after{number}"));
             expect_output(&["backup", path.to_str().unwrap(), "--endpoints", &peer], true, "keys");

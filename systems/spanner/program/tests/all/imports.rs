@@ -13,10 +13,13 @@ const SHOP: &str = "
     CREATE FUNCTION twice(n int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 2 * n';
     CREATE TABLE owners (name citext PRIMARY KEY); INSERT INTO owners VALUES ('ann'), ('bob');
     CREATE TABLE accounts (
-        id serial PRIMARY KEY, number int GENERATED ALWAYS AS IDENTITY, owner citext REFERENCES owners,
+        id serial PRIMARY KEY, number int GENERATED ALWAYS AS IDENTITY,
+        owner citext REFERENCES owners,
         balance amount DEFAULT 5 CHECK (balance < 1000), moods mood[] DEFAULT '{glad}', note text);
-    CREATE UNIQUE INDEX doubled ON accounts (twice(number)); CREATE INDEX ON accounts USING gin (moods);
-    INSERT INTO accounts (owner, balance, note) VALUES ('ann', 10, repeat('x', 1200000)), ('bob', 20, '');
+    CREATE UNIQUE INDEX doubled ON accounts (twice(number));
+    CREATE INDEX ON accounts USING gin (moods);
+    INSERT INTO accounts (owner, balance, note)
+        VALUES ('ann', 10, repeat('x', 1200000)), ('bob', 20, '');
     CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql
         AS $$ BEGIN NEW.note := 'stamped'; RETURN NEW; END $$;
     CREATE TRIGGER stamps BEFORE INSERT ON accounts FOR EACH ROW EXECUTE FUNCTION stamp();
@@ -24,7 +27,8 @@ const SHOP: &str = "
     CREATE VIEW other.rich AS SELECT * FROM accounts WHERE balance > 15;
     CREATE MATERIALIZED VIEW total AS SELECT sum(balance) FROM accounts;
     CREATE TABLE events (id int PRIMARY KEY) PARTITION BY RANGE (id);
-    CREATE TABLE early PARTITION OF events FOR VALUES FROM (0) TO (10); INSERT INTO events VALUES (1);
+    CREATE TABLE early PARTITION OF events FOR VALUES FROM (0) TO (10);
+    INSERT INTO events VALUES (1);
     GRANT SELECT ON accounts TO ann; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY;
     CREATE POLICY own ON accounts TO ann USING (accounts.owner::text = current_user::text);
     ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO ann;

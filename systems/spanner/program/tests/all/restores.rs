@@ -213,6 +213,7 @@ fn each_step_of_an_import_can_be_repeated_and_only_the_last_shows_the_table() {
     node.query("CREATE TABLE meanwhile (id serial PRIMARY KEY)").unwrap();
     assert_eq!(load(&node, &import, &rows).schema, place.schema);
     assert_eq!(node.query("TABLE copy"), Err("42P01"));
+    assert_eq!(wait(node.1.load_import(place.schema, rows)).unwrap_err().code, "XX000");
     wait(node.1.end_import(&import, &place)).unwrap();
     wait(node.1.end_import(&import, &place)).unwrap();
     wait(node.1.load_import(place.schema, Vec::new())).unwrap_err();

@@ -149,7 +149,12 @@ impl Database {
             if transaction.get_all(&[lease_key(schema)], Lock::Exclusive).await? == [None] {
                 return Err(expired());
             }
+            transaction.revalidate().await?;
             for (key, value) in rows {
+                let oid = key.first_chunk().map_or(0, |it| u32::from_be_bytes(*it));
+                if !is_placeholder(&transaction.snapshot.catalog, schema, oid) {
+                    fail!(INTERNAL, "a row of the restore lies outside its tables");
+                }
                 transaction.buffer.write(key, Some(value), false)?;
             }
             transaction.renew_lease(schema)?;
@@ -234,15 +239,14 @@ impl Import {
         if self.schema_in(before).is_none() && before.properties(place.subject).is_some() {
             return Ok(None);
         }
-        let is_placeholder =
-            |oid| before.table(oid).is_ok_and(|it| it.properties.schema == place.schema);
-        if self.schema_in(before).is_none()
-            || !place.relations.values().copied().all(is_placeholder)
-        {
+        let is_whole = place.relations.values().all(|it| is_placeholder(before, place.schema, *it));
+        if self.schema_in(before).is_none() || !is_whole {
             return Err(expired());
         }
         let plan = self.plan(before, place.schema)?;
-        assert_eq!(plan.place.relations, place.relations, "The OIDs follow from the backup.");
+        if plan.place.relations != place.relations {
+            fail!(INTERNAL, "the rows of the restore have other OIDs than its definitions");
+        }
         let mut after = before.clone();
         after.remove(place.schema);
         plan.definitions.relations.into_iter().for_each(|relation| after.put(relation));
@@ -255,6 +259,10 @@ async fn commit_catalog(mut transaction: Transaction, mut catalog: Catalog) -> R
     catalog.header.version += 1;
     transaction.snapshot.catalog = catalog.into();
     transaction.commit().await?.map(drop).map_err(refusal_error)
+}
+
+fn is_placeholder(catalog: &Catalog, schema: u32, oid: u32) -> bool {
+    catalog.table(oid).is_ok_and(|table| table.properties.schema == schema)
 }
 
 fn expired() -> spanner_values::Error {
