@@ -336,7 +336,10 @@ impl Gateway {
         let mut ending = ending.or_else(|| self.start(&mut task, cx));
         if ending.is_none() {
             ending = match &mut task.job {
-                Job::Read(reading) => self.send_reads(reading, &mut task.requests, cx),
+                Job::Read(reading) => match self.admit_changes(reading, cx.local) {
+                    Ok(()) => self.send_reads(reading, &mut task.requests, cx),
+                    Err(refusal) => Some((Err(refusal), Timestamp(0))),
+                },
                 Job::Commit(commit) => self.send_pieces(commit, &mut task.requests, cx),
                 Job::Unlock(unlocking) => self.send_unlocks(unlocking, &mut task.requests, cx),
                 Job::Split(key) if task.requests.flights.is_empty() => {

@@ -167,9 +167,6 @@ impl Gateway {
         cx: &mut Context<'_, impl Parent>,
     ) -> Option<Ending> {
         let (local, mut budget) = (cx.local, Budget::new(&cx.local.settings));
-        if let Err(refusal) = self.admit_changes(reading, local) {
-            return Some((Err(refusal), Timestamp(0)));
-        }
         while requests.flights.len() < local.settings.batches.reads
             && let Some(&first) = reading.todo.front()
         {
@@ -235,7 +232,11 @@ impl Gateway {
 
     /// Keeps the versions of a scan of changes while it waits. Fails if a node may lack that scan,
     /// because that node would return rows instead.
-    fn admit_changes(&mut self, reading: &Reading, local: &Local) -> Result<(), Refusal> {
+    pub(super) fn admit_changes(
+        &mut self,
+        reading: &Reading,
+        local: &Local,
+    ) -> Result<(), Refusal> {
         // A call does not mix such scans with other reads.
         let Some(TimeBounds { since, .. }) = reading.reads.first().and_then(TimeBounds::of) else {
             return Ok(());
