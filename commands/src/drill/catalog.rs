@@ -51,10 +51,13 @@ pub enum Procedure {
     /// Back up a bank continuously under faults, drop its accounts, lose all nodes, and restore the
     /// second before the mistake
     Undo,
+    /// Upgrade from --upgrade-from with --hold-upgrade, go back, upgrade again, and finalize
+    HeldUpgrade,
 }
 
 impl Procedure {
-    /// Returns whether it runs only if it is named. These take long, or need a quiet machine.
+    /// Returns whether it runs only if it is named. These take long, or need a quiet machine or
+    /// a certain release.
     pub(super) fn is_optional(self) -> bool {
         use Procedure::*;
         matches!(
@@ -69,7 +72,13 @@ impl Procedure {
                 | Soak
                 | Restore
                 | Undo
+                | HeldUpgrade
         )
+    }
+
+    /// Returns whether it begins with the program of `--upgrade-from`.
+    pub(super) fn is_upgrade(self) -> bool {
+        matches!(self, Procedure::Upgrade | Procedure::HeldUpgrade)
     }
 }
 

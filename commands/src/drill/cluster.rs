@@ -56,6 +56,8 @@ pub struct Cluster<'a> {
     pub has_proxies: bool,
     /// Whether nodes may run another release, which may lack the metrics of an alert.
     pub has_other_release: bool,
+    /// Whether nodes start with `--hold-upgrade`.
+    pub holds_upgrade: bool,
     links: Vec<Link>,
     number: u64,
     /// All nodes so far, by their number.
@@ -85,6 +87,7 @@ impl<'a> Cluster<'a> {
             has_gates: false,
             has_proxies: false,
             has_other_release: false,
+            holds_upgrade: false,
             links: Vec::new(),
             number: 0,
             machines: Vec::new(),
@@ -461,6 +464,9 @@ impl<'a> Cluster<'a> {
         let mut arguments = vec!["serve".into(), path_flag("--data", &start.node.data)];
         arguments.extend(self.runbook.prepare_start(&self.shell, start)?);
         arguments.extend(flags.iter().map(ToString::to_string));
+        if self.holds_upgrade {
+            arguments.push("--hold-upgrade".into());
+        }
         if self.has_gates {
             arguments.push(path_flag("--disk-gate", &start.node.gate()));
         }

@@ -40,7 +40,7 @@ pub struct Drill {
     /// The procedures to run [default: all up to backup; upgrade only with --upgrade-from]
     #[arg(value_name = "PROCEDURE")]
     procedures: Vec<Procedure>,
-    /// The older program that the procedure upgrade begins with
+    /// The older program that the procedures upgrade and held-upgrade begin with
     #[arg(long, value_name = "FILE", value_parser = program)]
     upgrade_from: Option<PathBuf>,
     /// Drill this program, such as another release [default: this one]
@@ -124,9 +124,9 @@ impl Drill {
         } else {
             chosen.retain(|it| self.procedures.contains(it));
         }
-        if chosen.contains(&Procedure::Upgrade) != self.upgrade_from.is_some() {
+        if chosen.iter().any(|it| it.is_upgrade()) != self.upgrade_from.is_some() {
             return Err(Failure::new(
-                "the procedure upgrade and --upgrade-from need each other: give both or none",
+                "a procedure of an upgrade and --upgrade-from need each other: give both or none",
             ));
         }
         if chosen.contains(&Procedure::Restore) != self.backup.is_some() {
@@ -172,8 +172,8 @@ impl Drill {
         let program = self.program.clone().map_or_else(std::env::current_exe, Ok);
         let program =
             program.map_err(|it| Failure::new(format!("cannot find this program: {it}")))?;
-        let first_program = match (procedure, &self.upgrade_from) {
-            (Procedure::Upgrade, Some(older)) => older,
+        let first_program = match &self.upgrade_from {
+            Some(older) if procedure.is_upgrade() => older,
             _ => &program,
         };
         let shell = Shell {
@@ -184,7 +184,7 @@ impl Drill {
             began: Instant::now(),
         };
         let mut cluster = Cluster::new(shell, runbook, self.writes);
-        cluster.has_other_release = self.program.is_some() || procedure == Procedure::Upgrade;
+        cluster.has_other_release = self.program.is_some() || procedure.is_upgrade();
         let backup = self.backup.as_deref();
         let reason =
             procedures::perform(procedure, &mut cluster, &program, &self.soak, backup).err();

@@ -5,6 +5,7 @@
 //!   procedures   the steps of each procedure, for any system
 //!   impairments  those of the faults that leave a majority healthy
 //!   shortages    those in which nodes lack bandwidth, time, descriptors or a working disk
+//!   held_upgrade those of an upgrade that is taken back
 //!   soak/        mixed load and faults for a long time   ── Slots: a system's second client
 //!   restoration  those that prove a backup or a moment    ── Bank: its third client
 //!   alerts       the conditions of the shipped alert rules
@@ -19,6 +20,7 @@ mod bank;
 mod catalog;
 mod cluster;
 mod command;
+mod held_upgrade;
 mod impairments;
 mod ledger;
 mod links;

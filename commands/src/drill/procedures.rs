@@ -19,7 +19,7 @@ use super::cluster::{Cluster, FOUNDERS, Step, at_gate, others};
 use super::runbook::{Design, Machine, Start};
 use super::shell::at;
 use super::soak::SoakFlags;
-use super::{impairments, restoration, shortages, soak};
+use super::{held_upgrade, impairments, restoration, shortages, soak};
 
 const FIRST: NodeId = FOUNDERS[0];
 const SECOND: NodeId = FOUNDERS[1];
@@ -64,6 +64,7 @@ pub fn perform(
             cluster.shell.program = program.into();
             restart(cluster)
         }
+        Procedure::HeldUpgrade => held_upgrade::perform(cluster, program),
         Procedure::Handover => impairments::handover(cluster),
         Procedure::CutLink => impairments::cut_link(cluster),
         Procedure::SlowDisk => impairments::slow_disk(cluster),

@@ -8,12 +8,14 @@
 //! | `repository` | backups in a directory or a bucket, on a schedule, and through pipes |
 //! | [`log`], [`export`] | events and spans |
 //! | [`lifetime`], [`stop`], [`systemd`] | readiness, and requests to stop |
+//! | [`hold`] | the flag that keeps the way back to the previous release open |
 //! | [`ports`], [`open_files`], [`memory`], [`preflight`] | what a server takes from its machine |
 
 pub mod config;
 pub mod endpoints;
 pub mod export;
 pub mod flag_file;
+pub mod hold;
 pub mod lifetime;
 pub mod log;
 pub mod membership;

@@ -5,6 +5,9 @@
 //! then, a new program writes and sends only what the earlier release understands. The gate asks
 //! every member for the newest format that its program reads. A member that is down, or does not
 //! know the question, keeps the gate closed.
+//!
+//! So does a member that [holds an upgrade](crate::service::hold): it has the gate of the previous
+//! release.
 
 use std::time::Duration;
 
@@ -20,6 +23,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug)]
 pub struct FormatGate {
     newest: u64,
+    /// The newest format of the previous release.
+    previous: u64,
     question: &'static [u8],
     encoding: Encoding,
 }
@@ -33,7 +38,7 @@ enum Encoding {
 impl FormatGate {
     /// Creates the gate of a program that reads all formats up to `newest`.
     pub const fn new(newest: u64) -> FormatGate {
-        FormatGate { newest, question: b"format?", encoding: Encoding::Decimal }
+        FormatGate { newest, previous: newest, question: b"format?", encoding: Encoding::Decimal }
     }
 
     /// Creates a gate whose released nodes answer with one byte, instead of a decimal number.
@@ -44,6 +49,22 @@ impl FormatGate {
     /// Uses the question that the system's released nodes know.
     pub const fn with_question(self, question: &'static [u8]) -> FormatGate {
         FormatGate { question, ..self }
+    }
+
+    /// Names the newest format of the previous release, if that is another one.
+    pub const fn with_previous(self, previous: u64) -> FormatGate {
+        assert!(previous < self.newest, "Formats rise.");
+        FormatGate { previous, ..self }
+    }
+
+    /// Returns the gate of a node. It ends at the previous format while the node holds an upgrade.
+    pub fn of_node(self, config: &Config) -> FormatGate {
+        if config.holds_upgrade { FormatGate { newest: self.previous, ..self } } else { self }
+    }
+
+    /// Returns the format to which this gate leads.
+    pub fn target(self) -> u64 {
+        self.newest
     }
 
     /// Returns this node's answer if a question at its peer port is that of the gate.
@@ -116,5 +137,18 @@ mod tests {
         }
         assert_eq!(FormatGate::new(11).answer(b"format?").unwrap(), b"11");
         assert_eq!(FormatGate::of_byte(3).answer(b"format?").unwrap(), [3]);
+    }
+
+    #[test]
+    fn a_held_node_keeps_the_gates_of_the_others_closed() {
+        let engine = node::Engine::new(1, node::Protocol::Raft);
+        let listen = ([127, 0, 0, 1], 1).into();
+        let mut config = Config::new(model::NodeId(0), 1, engine, "data".into(), listen);
+        let gate = FormatGate::new(11).with_previous(10);
+        let answer = |config: &Config| gate.of_node(config).answer(b"format?").unwrap();
+        assert!(gate.accepts(&answer(&config)));
+        config.holds_upgrade = true;
+        assert!(!gate.accepts(&answer(&config)));
+        assert_eq!(gate.of_node(&config).target(), 10);
     }
 }

@@ -21,6 +21,7 @@ mod drill;
 mod drill_profile;
 mod forced;
 mod format_gate;
+mod hold;
 mod interfaces;
 mod join;
 mod logins;

@@ -12,6 +12,7 @@ use super::security::SecurityFlags;
 use crate::failure::Failure;
 use crate::program::given_flags;
 use crate::service::export::ExportFlags;
+use crate::service::hold::HoldFlag;
 use crate::service::open_files;
 
 /// The clients that fit into 1,024 open files, beside the log and the peers.
@@ -46,6 +47,8 @@ pub struct NodeFlags<S: System> {
     #[command(flatten)]
     pub voters: Offered<VotersFlag, S>,
     #[command(flatten)]
+    pub hold: HoldFlag,
+    #[command(flatten)]
     pub tls: PeerTls,
     #[command(flatten)]
     pub security: SecurityFlags,
@@ -57,6 +60,11 @@ impl<S: System> NodeFlags<S> {
     /// Returns the limit of connections at the client port.
     pub fn max_clients(&self) -> u32 {
         self.max_clients.unwrap_or_else(|| open_files::default_clients(USUAL_CLIENTS))
+    }
+
+    /// Returns the hold of a node that has started. With an unheld format, it has nothing to hold.
+    pub fn effective_hold(&self) -> HoldFlag {
+        if S::UNHELD_FORMAT.is_some() { HoldFlag::default() } else { self.hold }
     }
 
     /// Checks these flags and the files that they name, and writes nothing.

@@ -63,6 +63,9 @@ pub struct Config {
     pub has_workers: bool,
     /// The most members that vote, unless all do.
     pub max_voters: Option<usize>,
+    /// Whether the node writes only what the previous release reads, and keeps its peers from
+    /// writing anything else.
+    pub holds_upgrade: bool,
     /// The faults that a test injects into this node.
     pub gate: Option<Arc<Gate>>,
 }
@@ -92,6 +95,7 @@ impl Config {
             max_silence: Duration::ZERO,
             has_workers: false,
             max_voters: None,
+            holds_upgrade: false,
             gate: None,
         }
     }

@@ -65,6 +65,7 @@ pub fn run_up(
     arguments.extend(own.into_iter().chain([format!("--data={}", up.data.display())]));
     arguments.extend(flags.iter().map(ToString::to_string));
     arguments.extend_from_slice(crate::service::export::inherited());
+    arguments.extend(crate::service::hold::inherited().arguments());
     let (sender, outcome) = mpsc::channel();
     let process = Process::spawn(program, &arguments, move |output| match output {
         Output::Line(line) => {

@@ -25,7 +25,7 @@ use super::load::{Load, Sample, Window};
 use super::page::{self, Page};
 use super::report::NodeReport;
 use super::responses::{health, probe, refuse_method, response};
-use super::snapshot::{Description, MemberState, Snapshot, millis};
+use super::snapshot::{Description, Gauge, MemberState, Snapshot, millis};
 use super::{console, metrics, survey};
 use crate::handle::Handle;
 use crate::housekeeping::housekeeping;
@@ -187,7 +187,11 @@ impl AdminPort {
     }
 
     async fn snapshot(&self) -> Snapshot {
-        let snapshot = Snapshot::take(&self.description, &*self.node).await;
+        let mut snapshot = Snapshot::take(&self.description, &*self.node).await;
+        if self.content.config.as_ref().is_some_and(|config| config.holds_upgrade) {
+            let help = "Exists while this node runs with --hold-upgrade.".into();
+            snapshot.gauges.push(Gauge { name: "upgrade_held".into(), help, value: 1 });
+        }
         if !snapshot.members.is_empty() {
             lock(&self.last_members).clone_from(&snapshot.members);
         }

@@ -20,6 +20,7 @@
 //!   that has joined; other systems have the third.
 //! - `peer-url`: the peer URL of the last start, at which a copy of the directory looks for its
 //!   original. It may be missing.
+//! - `FORMAT-6`: an empty marker: the log has this version of a format that no upgrade can hold.
 //! - `keys.fingerprint`: identifies the keys of a Byzantine engine.
 //! - `rejoining`, `learner`: empty markers: the node is rejoining as a new member; it was a learner
 //!   before.

@@ -42,6 +42,8 @@ pub struct Log {
     pub connection: Connection,
     /// The digests of the staged image. They enter the log together with its commits.
     pub staged_digests: Vec<digests::Entry>,
+    /// Whether it refuses the writes and snapshots that would raise its format.
+    pub holds_upgrade: bool,
 }
 
 /// The fields of a [`State`] before format 8.
@@ -50,13 +52,22 @@ type StateOfFormat7 = (ReplicaId, u64, Summary, Summary, u64);
 impl Log {
     pub fn open(file: &Path) -> Result<Log> {
         let connection = connection::open(file, SCHEMA, FORMAT_BEFORE_FORGETTING..=FORMAT, "FULL")?;
-        Ok(Log { connection, staged_digests: Vec::new() })
+        Ok(Log { connection, staged_digests: Vec::new(), holds_upgrade: false })
     }
 
     /// Returns the state in a log, which it neither changes nor upgrades.
     pub fn inspect(file: &Path) -> Result<State> {
-        let log = Log { connection: connection::inspect(file)?, staged_digests: Vec::new() };
+        let log = Log {
+            connection: connection::inspect(file)?,
+            staged_digests: Vec::new(),
+            holds_upgrade: false,
+        };
         log.load().map(|(_, state)| state)
+    }
+
+    /// Returns whether a log is from before release 4. It neither changes nor upgrades it.
+    pub fn is_before_release_4(file: &Path) -> Result<bool> {
+        Ok(format_of(&connection::inspect(file)?)? < FORMAT_BEFORE_FORGETTING)
     }
 
     pub fn load(&self) -> Result<(Identity, State)> {
@@ -84,7 +95,7 @@ impl Log {
                     if let Action::Update(operation) = &write.action
                         && operation.statements().eq([forgetting::STATEMENT])
                     {
-                        note_forgetting(&log)?;
+                        note_forgetting(&log, self.holds_upgrade)?;
                     }
                     let ((stamp, replica), number) = (key(&write.id), number.map(|it| it as i64));
                     own(&log, "INSERT INTO log VALUES (?, ?, ?, ?)")?.execute(params![
@@ -122,8 +133,7 @@ impl Log {
 
     /// Returns whether the replica may have forgotten keys.
     pub fn may_have_forgotten(&self) -> Result<bool> {
-        let mut query = own(&self.connection, "PRAGMA user_version")?;
-        Ok(query.query_row([], |row| row.get::<_, u32>(0))? > FORMAT_BEFORE_FORGETTING)
+        Ok(format_of(&self.connection)? > FORMAT_BEFORE_FORGETTING)
     }
 
     pub fn tentative_write(&self, id: &WriteId) -> Result<Write<Operation>> {
@@ -176,8 +186,19 @@ impl Log {
 }
 
 /// Gives a log the format that keeps out the programs which cannot forget.
-pub fn note_forgetting(log: &Connection) -> Result<()> {
+pub fn note_forgetting(log: &Connection, holds_upgrade: bool) -> Result<()> {
+    if holds_upgrade && format_of(log)? < FORMAT {
+        return Err(Error::Failed(
+            "the primary has forgotten deleted keys, which release 4 cannot follow: start this \
+             replica without --hold-upgrade"
+                .into(),
+        ));
+    }
     Ok(log.execute_batch(&FormatField::UserVersion.mark(FORMAT))?)
+}
+
+fn format_of(log: &Connection) -> Result<u32> {
+    Ok(own(log, "PRAGMA user_version")?.query_row([], |row| row.get(0))?)
 }
 
 /// Returns the digests of some commits in the log. A damaged write must not prevent its truncation.

@@ -190,7 +190,8 @@ impl Locks {
             (Some(lease), None) if cx.view.session_of(cx.me).is_none() => {
                 let description = self.description.clone();
                 let holder = Holder { node: cx.me, lease, description };
-                (server_key(cx.me), encode(&(holder, VERSION, METADATA_FORMAT, LOG_VERSION)))
+                let log_version = if cx.settings.holds_upgrade { VERSION } else { LOG_VERSION };
+                (server_key(cx.me), encode(&(holder, VERSION, METADATA_FORMAT, log_version)))
             }
             (_, Some(session)) if cx.view.master.is_none() => (MASTER.into(), encode(&session)),
             _ => return,

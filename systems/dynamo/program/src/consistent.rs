@@ -117,7 +117,9 @@ impl Replication for Replicas {
     type State = Port;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> ConsistentNode {
-        Server::new(OverRaft::<Store>::member(place, own, config), self.0.clone())
+        let mut settings = self.0.clone();
+        settings.holds_upgrade = config.holds_upgrade;
+        Server::new(OverRaft::<Store>::member(place, own, config), settings)
     }
 
     fn take_over(

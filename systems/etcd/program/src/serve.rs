@@ -9,6 +9,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args};
 use commands::failure::Failure;
 use commands::service::export;
+use commands::service::hold::HoldFlag;
 use commands::service::log::{Log, LogFlags};
 use commands::service::membership::parse_cluster;
 use commands::service::memory;
@@ -93,6 +94,9 @@ pub struct Serve {
     tuning: Tuning,
     #[command(flatten)]
     tracing: TracingFlags,
+    // Its formats are those of release 4, so the flag changes nothing.
+    #[command(flatten)]
+    hold: HoldFlag,
     /// The directory of this node's log; created if it does not exist [default: NAME.etcd]
     #[arg(long, visible_alias = "data-dir", value_name = "DIR")]
     data: Option<PathBuf>,
@@ -127,6 +131,7 @@ impl Serve {
         }
         let (sender, events) = mpsc::channel();
         let (with_parent, log_flags, order) = (self.with_parent, self.log.clone(), self.order);
+        let hold = self.hold;
         let mut outputs = log_flags.open()?;
         let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
         let mut spans = self.tracing.settings()?;
@@ -143,6 +148,7 @@ impl Serve {
             outputs.write_line(format!("In these messages, {names}."));
         }
         let log = Log::start(me, &log_flags, outputs);
+        hold.log();
         warnings.iter().for_each(|warning| tracing::warn!(event = "setting", "{warning}"));
         let systemd = Systemd::from_environment(with_parent);
         let manager = systemd.clone();

@@ -10,6 +10,7 @@ use commands::cluster::supervisor;
 use commands::cluster::up::{Cluster, UpFlags};
 use commands::failure::Failure;
 use commands::service::export::ExportFlags;
+use commands::service::hold::HoldFlag;
 use commands::service::servers::Servers;
 use server::{LIES, Scheme, StoreOrder};
 
@@ -45,6 +46,8 @@ pub struct Up {
     auto_compaction_retention: Option<String>,
     #[command(flatten)]
     export: ExportFlags,
+    #[command(flatten)]
+    hold: HoldFlag,
 }
 
 impl Up {
@@ -72,6 +75,7 @@ impl Up {
                 Vec::from_iter(tls.into_iter().chain(order).chain(retention)),
                 byzantine,
                 self.export.arguments(),
+                self.hold.arguments(),
                 environment.overrides,
             ]
             .concat(),

@@ -169,7 +169,7 @@ impl Replication for Tuning {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = FORMAT_GATE.answer(question) {
+        if let Some(format) = FORMAT_GATE.of_node(config).answer(question) {
             return format;
         }
         answer_with_workers::<Metadata, _>(question, config, node).await

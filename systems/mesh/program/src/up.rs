@@ -12,6 +12,7 @@ use commands::cluster::up::{Cluster, UpFlags};
 use commands::cluster::{cluster_file, supervisor};
 use commands::failure::Failure;
 use commands::service::export::ExportFlags;
+use commands::service::hold::HoldFlag;
 use commands::service::preflight::check_port_is_free;
 use commands::{file, installed};
 
@@ -47,6 +48,8 @@ pub struct Up {
     no_example: bool,
     #[command(flatten)]
     export: ExportFlags,
+    #[command(flatten)]
+    hold: HoldFlag,
     /// Use the running store at these addresses, and start none
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     store: Vec<node::Address>,
@@ -71,6 +74,7 @@ impl Up {
         }
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.export.pass_down();
+        self.hold.pass_down();
         let started = program.map(|program| self.start_store(&program)).transpose()?;
         let store = match started {
             Some(_) => beside::addresses(self.port(STORE)),
@@ -92,7 +96,8 @@ impl Up {
             number,
             has_leader: false,
             quorum: None,
-            node_flags: [agent.arguments(), self.export.arguments(), store].concat(),
+            node_flags: [agent.arguments(), self.export.arguments(), self.hold.arguments(), store]
+                .concat(),
             ignored_variables: Vec::new(),
             hints: Box::new(move |_| {
                 LazyCell::force(&proxy); // The hints must work as soon as they are printed.

@@ -10,6 +10,8 @@
 //! For a new release, add its commit to `RELEASES` in `release.rs`, copy the last `json.txt`,
 //! append steps for what is new, and run `cargo xtask compat --record COMMIT`. Then raise the last
 //! number of the version in `Cargo.toml`. The others stay, because no release breaks a program.
+//! Also raise `PREVIOUS_RELEASE`, and move every use of `holds_upgrade` and `UNHELD_FORMAT` on to
+//! the formats of that release.
 
 pub mod api;
 mod deployed;

@@ -49,8 +49,9 @@ const ALL_PROCEDURES: &str = "";
 const JOBS: u8 = 3;
 
 const EXAMPLES: &str = "\
-The upgrade runs from 154c67af and from each later release. Their programs are built once from the
-history, into ~/.cache/synod-ci. `cargo xtask ci drill` is the short form.
+The upgrade runs from 154c67af and from each later release, and held-upgrade from the last one.
+Their programs are built once from the history, into ~/.cache/synod-ci. `cargo xtask ci drill` is
+the short form.
 
   cargo xtask drill gfs spanner         all procedures, for two systems
   cargo xtask drill --record            all systems, and the matrix in docs/operations/drill.md";
@@ -103,7 +104,9 @@ impl Drill {
             let later = RELEASES.iter().skip_while(|it| it.commit != UPGRADE_FROM.commit).skip(1);
             for release in later {
                 println!("The upgrade from {}:", release.commit);
-                reports.extend(perform("upgrade", &release.program()?)?);
+                let is_last = RELEASES.last().is_some_and(|it| it.commit == release.commit);
+                let procedures = if is_last { "upgrade held-upgrade" } else { "upgrade" };
+                reports.extend(perform(procedures, &release.program()?)?);
             }
         }
         judge(&reports)

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use commands::file;
 use commands::print::print_line;
+use commands::service::hold::HoldFlag;
 use net::Token;
 use node::Url;
 use node::tls::{Credentials, Tls};
@@ -39,7 +40,11 @@ pub struct ForgetAfter {
     /// and else 100000, or a lower --keep that you give]
     #[arg(long, value_name = "COMMITS")]
     #[arg(value_parser = clap::value_parser!(u64).range(..=KEPT_OUTCOMES))]
+    #[arg(conflicts_with = "hold_upgrade")]
     pub forget_after: Option<u64>,
+    // Release 4 cannot open a replica that has forgotten.
+    #[command(flatten)]
+    pub hold: HoldFlag,
 }
 
 /// How replicas know each other.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::workspace::Workspace;
+use crate::workspace::{Workspace, source};
 
 const SCHEMA: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text);
     CREATE TABLE tags (id INTEGER PRIMARY KEY, text); INSERT INTO tags VALUES (1, 'tag')";
@@ -250,4 +250,25 @@ fn the_formats_rise_only_once_a_replica_has_forgotten_keys() {
             assert_eq!(formats(replica), "log 11, synod-bayou transfer 10");
         }
     }
+}
+
+#[test]
+fn a_held_primary_forgets_nothing() {
+    let it = Workspace::empty();
+    it.ok("p", &["create"]);
+    it.write("p", &[SCHEMA, FILL, EMPTY]);
+    it.refuses("p", &["truncate", "--hold-upgrade", "--forget-after=0"], "cannot be used with");
+    it.ok("p", &["truncate", "--keep=0", "--hold-upgrade"]);
+    assert_eq!(log_format(&it, "p"), 10);
+    it.ok("p", &["truncate", "--keep=0"]);
+    assert_eq!(log_format(&it, "p"), 11);
+}
+
+#[test]
+fn a_replica_from_before_release_4_cannot_be_held() {
+    let it = Workspace::empty();
+    it.copy(source("program/tests/samples/v1"), "old");
+    let before = fs::read(it.path("old/log.db")).unwrap();
+    it.refuses("old", &["serve", "--hold-upgrade", "--with-parent"], "before release 4");
+    assert!(fs::read(it.path("old/log.db")).unwrap() == before);
 }

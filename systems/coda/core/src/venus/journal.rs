@@ -24,6 +24,7 @@ use crate::rows::encode;
 /// references, and packs.
 pub const FORMAT: u8 = 4;
 
+/// The name of the journal in the directory of a cache.
 pub const NAME: &str = "journal";
 
 const NEW_NAME: &str = "journal.new";
@@ -68,6 +69,11 @@ impl Journal {
         self.length += frame.len() as u64;
         Ok(())
     }
+}
+
+/// Returns the format of a journal that begins with these bytes.
+pub fn format_of(beginning: &[u8]) -> Option<u8> {
+    beginning.strip_prefix(MAGIC)?.first().copied()
 }
 
 /// Makes the records up to a length durable. Their contents must be durable already.

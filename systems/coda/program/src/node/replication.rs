@@ -77,7 +77,7 @@ impl Replication for Volumes {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = GATE.answer(question) {
+        if let Some(format) = GATE.of_node(config).answer(question) {
             return format;
         }
         OverRaft::<Volume>::answer(question, config, node).await

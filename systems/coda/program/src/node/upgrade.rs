@@ -11,7 +11,7 @@ use node::{Config, Handle};
 use protocols_order::raft::Raft;
 use replica::Operation;
 
-pub const GATE: FormatGate = FormatGate::new(FORMAT);
+pub const GATE: FormatGate = FormatGate::new(FORMAT).with_previous(7);
 
 /// The process of a server.
 pub type Process = MemberProcess<Volume, Raft<Ordered<Volume>>>;
@@ -48,9 +48,10 @@ impl Upgrade {
     ) -> Arc<Upgrade> {
         let format_7 = Stage::new(7, Query::IsUpgraded, Command::Upgrade);
         let format_8 = Stage::new(8, Query::HasFormat8, Command::UpgradeToFormat8);
+        let gate = GATE.of_node(&config);
         let upgrade = Arc::new(Upgrade { volume, node, config, format_7, format_8 });
         let own = upgrade.clone();
-        let raising = async move { GATE.repeat(&own.node, || own.attempt()).await };
+        let raising = async move { gate.repeat(&own.node, || own.attempt()).await };
         tokio::spawn(node::housekeeping(raising));
         upgrade
     }
@@ -60,9 +61,11 @@ impl Upgrade {
         self.format_8.is_done.load(Relaxed)
     }
 
-    /// Raises the format as far as it can. Returns whether the volume has the current one.
+    /// Raises the format as far as it can. Returns whether the volume has the current one, or the
+    /// previous one while this server holds an upgrade.
     pub async fn attempt(&self) -> Result<bool, String> {
-        Ok(self.attempt_format_7().await? && self.reach(&self.format_8).await?)
+        let has_format_7 = self.attempt_format_7().await?;
+        Ok(has_format_7 && (self.config.holds_upgrade || self.reach(&self.format_8).await?))
     }
 
     /// Raises the format to 7 if it can. Returns whether the volume has at least that.

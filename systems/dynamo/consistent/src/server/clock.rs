@@ -70,6 +70,10 @@ impl<O: Order<Command = Ordered>> Server<O> {
     }
 
     fn tell_time(&mut self, to: NodeId, out: &mut Out<Self>) {
+        if self.holds_upgrade() {
+            // The other would take an answer as the sign of a later release.
+            return;
+        }
         let origin = Origin { node: self.member.replica().id(), incarnation: ANSWER, number: 0 };
         let entry = |time: Moment| {
             let stamp = Stamp { now: time.0 / NANOS_PER_MILLI, is_full: false };

@@ -32,6 +32,9 @@ pub struct Settings {
     pub eviction: Policy,
     /// The engine of scripts.
     pub engine: Engine,
+    /// Whether it passes for a member of release 4 while the store has format 1. It also counts
+    /// while another node leads.
+    pub holds_upgrade: bool,
 }
 
 /// A node of the consistent mode, over the order `O`.
@@ -103,7 +106,7 @@ pub(super) enum RehearsalPhase {
 impl Settings {
     /// Returns the settings with this limit and this engine.
     pub fn new(max_bytes: u64, engine: Engine) -> Settings {
-        Settings { max_bytes, eviction: Policy::NoEviction, engine }
+        Settings { max_bytes, eviction: Policy::NoEviction, engine, holds_upgrade: false }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::batch::{Action, Batch, Outcome};
 use crate::machine::{Change, following};
 
 const CANNOT_FOLLOW: &str = "ERR To begin following a Redis, all members must be up, and run a \
-    later program than release 4.";
+    later program than release 4 without --hold-upgrade.";
 
 impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns whether a batch needs format 2, which this node has not applied yet.
@@ -53,7 +53,15 @@ impl<O: Order<Command = Ordered>> Server<O> {
         }
     }
 
+    /// Returns whether this node keeps the store at format 1.
+    pub(super) fn holds_upgrade(&self) -> bool {
+        self.settings.holds_upgrade && !self.store().keyspace().is_upgraded
+    }
+
     fn are_all_upgraded(&self) -> bool {
+        if self.holds_upgrade() {
+            return false;
+        }
         let Some(directory) = self.member.directory() else { return false };
         let me = self.member.replica().id();
         directory.members().all(|(node, _)| node == me || self.upgraded.contains(&node))

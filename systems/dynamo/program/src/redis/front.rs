@@ -50,6 +50,8 @@ pub struct Front {
     pub(super) access: Flags,
     pub(super) consistency: Consistency,
     pub(super) refuses_cross_key: bool,
+    /// Whether it stores only the settings and the rules that release 4 understands.
+    pub(super) holds_upgrade: bool,
     pub(super) limits: Limits,
     pub(super) settings: Mutex<Settings>,
     pub(super) started: Instant,
@@ -85,6 +87,7 @@ impl Front {
             accounts: Accounts::start(cluster.clone(), registry.clone(), data),
             sentinel: Sentinel::new(config.me, options.sentinel_names),
             monitors: Monitors::default(),
+            holds_upgrade: config.holds_upgrade,
             cluster,
             access: options.access,
             consistency: options.consistency,

@@ -10,6 +10,7 @@ mod feed;
 mod files;
 mod full_disk;
 mod gauges;
+mod hold;
 mod interchange;
 mod members;
 mod monitoring;

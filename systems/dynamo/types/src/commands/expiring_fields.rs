@@ -39,7 +39,7 @@ pub(super) const COMMANDS: &[Command] = &[
 
 /// The error for what [`needs_upgrade`].
 pub const NOT_UPGRADED: &str = "ERR Fields can expire only after a write for which all members \
-    were up, and ran a later program than release 4.";
+    were up, and ran a later program than release 4 without --hold-upgrade.";
 
 // The replies for one field.
 const NO_FIELD: Reply = Reply::Integer(-2);

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use gfs::disk::{Done, Fault, Format, Job, Journal, JournalLimits, Lane, MAX_HOLE_MAP};
-use node::DiskFiles;
+use node::{Config, DiskFiles};
 
 use super::lock;
 use super::open_files::OpenFiles;
@@ -34,6 +34,8 @@ static ALL: Mutex<Vec<Arc<SharedJournal>>> = Mutex::new(Vec::new());
 
 pub struct SharedJournal {
     limits: JournalLimits,
+    /// Whether it is closed after its replay, because release 4 cannot replay it.
+    only_replays: bool,
     /// The journal's generation, for the reads that do not wait for it.
     generation: AtomicU64,
     state: Mutex<State>,
@@ -62,9 +64,7 @@ pub fn close_journals() {
     for shared in mem::take(&mut *lock(&ALL)) {
         let sender = sender.clone();
         thread::spawn(move || {
-            if let Err(fault) = shared.with(|it| it.journal.close(&mut it.files, FORMAT)) {
-                tracing::warn!(event = "disk", "the next start must replay a journal: {fault:?}");
-            }
+            shared.with(Owned::close);
             drop(sender);
         });
     }
@@ -72,16 +72,30 @@ pub fn close_journals() {
     _ = closed.recv_timeout(CLOSE_TIMEOUT);
 }
 
+impl Owned {
+    fn close(&mut self) {
+        if let Err(fault) = self.journal.close(&mut self.files, FORMAT) {
+            tracing::warn!(event = "disk", "the next start must replay a journal: {fault:?}");
+        }
+    }
+}
+
 impl SharedJournal {
-    pub fn start(files: &DiskFiles) -> Arc<SharedJournal> {
+    pub fn start(files: &DiskFiles, config: &Config) -> Arc<SharedJournal> {
         let limits = JournalLimits::default();
         let journal = Journal::new(limits, RandomState::new().hash_one(files.root()));
         let generation = AtomicU64::new(journal.generation());
         let files = OpenFiles::new(files.clone());
         let free = Some(Box::new(Owned { journal, files, has_warned: false }));
         let state = Mutex::new(State { free, ..State::default() });
-        let shared =
-            Arc::new(SharedJournal { limits, generation, state, returned: Condvar::new() });
+        let only_replays = config.holds_upgrade;
+        let shared = Arc::new(SharedJournal {
+            limits,
+            only_replays,
+            generation,
+            state,
+            returned: Condvar::new(),
+        });
         lock(&ALL).push(shared.clone());
         let own = shared.clone();
         thread::spawn(move || {
@@ -128,6 +142,10 @@ impl SharedJournal {
             let (tickets, jobs): (Vec<_>, _) = mem::take(&mut state.waiting).into_iter().unzip();
             drop(state);
             let results = owned.journal.run(jobs, &mut owned.files, FORMAT);
+            // The first listing opens the journal, so no job has used it yet.
+            if self.only_replays && results.iter().any(|it| matches!(it, Ok(Done::Listed(_)))) {
+                owned.close();
+            }
             state = self.give_back(owned);
             state.results.extend(tickets.into_iter().zip(results));
         }

@@ -114,7 +114,7 @@ impl FileSystem {
             let files = sync_times.add(replica_files(&config.data, config));
             let health = node.status().health().clone();
             let recent = Arc::<Mutex<RecentError>>::default();
-            let journal = SharedJournal::start(&files);
+            let journal = SharedJournal::start(&files, config);
             let disk = Disk::start(&node, &files, &journal, move |_, result| {
                 let mut recent = lock(&recent);
                 health.set("disk", recent.note(result, Instant::now()));

@@ -5,16 +5,19 @@ use gfs::metadata::{Applied, Command, FORMAT, Query};
 
 use super::{Failure, FileSystem, unexpected};
 
-pub const FORMAT_GATE: FormatGate = FormatGate::new(FORMAT);
+pub const FORMAT_GATE: FormatGate = FormatGate::new(FORMAT).with_previous(10);
 
 impl FileSystem {
-    /// Returns once the cluster has the newest format. Workers apply no commands, so only the
-    /// members with a seat must read it.
+    /// Returns once the cluster has the format of this node's gate. Workers apply no commands, so
+    /// only the members with a seat must read it.
     pub async fn upgrade(self) {
-        let is_raised = || async { Ok::<_, Failure>(self.format().await? >= FORMAT) };
-        let raise = || async { self.command(Command::UpgradeTo11).await.map(drop) };
-        let attempt = || FORMAT_GATE.attempt(&self.0.node, &self.0.config, is_raised(), raise());
-        FORMAT_GATE.repeat(&self.0.node, attempt).await;
+        let gate = FORMAT_GATE.of_node(&self.0.config);
+        let command =
+            if gate.target() < FORMAT { Command::UpgradeTo10 } else { Command::UpgradeTo11 };
+        let is_raised = || async { Ok::<_, Failure>(self.format().await? >= gate.target()) };
+        let raise = || async { self.command(command.clone()).await.map(drop) };
+        let attempt = || gate.attempt(&self.0.node, &self.0.config, is_raised(), raise());
+        gate.repeat(&self.0.node, attempt).await;
     }
 
     pub(super) async fn format(&self) -> Result<u64, Failure> {

@@ -91,7 +91,9 @@ async fn require_logs(call: &Call) -> Result<()> {
     if call.files.has_format_11().await? {
         return Ok(());
     }
-    Err(Error::unsupported("Some nodes run a release without logs. Upgrade all nodes first."))
+    Err(Error::unsupported(
+        "Some nodes run a release without logs. Upgrade all nodes first, without --hold-upgrade.",
+    ))
 }
 
 /// Returns the status of the file at the path, unless the client expects another file there.

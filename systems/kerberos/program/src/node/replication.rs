@@ -25,7 +25,7 @@ use super::flags::Settings;
 use super::{comparison, master_change, ports};
 use crate::secrets::entropy;
 
-const GATE: FormatGate = FormatGate::of_byte(FORMAT);
+const GATE: FormatGate = FormatGate::of_byte(FORMAT).with_previous(3);
 
 /// The pause before a step of the start is tried again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -93,7 +93,7 @@ impl Replication for Replicas {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = GATE.answer(question) {
+        if let Some(format) = GATE.of_node(config).answer(question) {
             return format;
         }
         if question.starts_with(master_change::QUESTION) {
@@ -117,15 +117,22 @@ async fn read_realm(centre: &Centre, found: Command) -> (Realm, Option<Principal
     }
 }
 
-/// Returns once the realm has the newest format.
+/// Returns the format that this node gives to a realm.
+fn target_format(config: &Config) -> u8 {
+    GATE.of_node(config).target() as u8
+}
+
+/// Returns once the realm has that format.
 async fn upgrade(node: &Handle<Process>, centre: &Centre, config: &Config) {
+    let gate = GATE.of_node(config);
+    let format = target_format(config);
     let is_raised = || async {
         let known = centre.database.execute(Operation::Read(Query::Snapshot(Vec::new()))).await;
-        known.map(|reply| matches!(reply, Reply::Snapshot(realm, _) if realm.format >= FORMAT))
+        known.map(|reply| matches!(reply, Reply::Snapshot(realm, _) if realm.format >= format))
     };
-    let command = Operation::Update(Command::UpgradeTo(FORMAT));
+    let command = Operation::Update(Command::UpgradeTo(format));
     let raise = || async { centre.database.execute(command.clone()).await.map(drop) };
-    GATE.repeat(node, || GATE.attempt(node, config, is_raised(), raise())).await;
+    gate.repeat(node, || gate.attempt(node, config, is_raised(), raise())).await;
 }
 
 /// Creates the realm if it is new, and otherwise checks that it is this node's.
@@ -133,7 +140,11 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
     let Settings { realm, files, .. } = settings;
     let own = files.master.realm(&realm);
     node.ready().await;
-    let (known, root) = read_realm(&centre, files.master.found(&realm, &mut entropy())).await;
+    let mut founding = files.master.found(&realm, &mut entropy());
+    if let Command::Found(new, _) = &mut founding {
+        new.format = target_format(&config);
+    }
+    let (known, root) = read_realm(&centre, founding).await;
     let can_read = root.is_some_and(|root| centre.kdc().can_read(&known, &root));
     let is_new = !config.data.join(CHECKED_MARK).exists();
     let why = if known.format > own.format {
@@ -149,7 +160,7 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
             give_up(format!("cannot write to {}: {error}", config.data.display()));
         }
         _ = centre.is_founded.set(());
-        if known.format < own.format {
+        if known.format < target_format(&config) {
             node::housekeeping(upgrade(&node, &centre, &config)).await;
         }
         if files.next_master.is_some() {

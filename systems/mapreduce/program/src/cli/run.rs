@@ -103,9 +103,9 @@ impl Job {
         let Prepared { plan, submission, notices } =
             job::prepare(&self.options, &storage, &token, workers).map_err(fail)?;
         notices.iter().for_each(|notice| style.notify(notice));
+        let known_format = if are_current { SIDE_FILES_FORMAT } else { FIRST_FORMAT };
         if let Target::Cluster(cluster) = &mut target
-            && !are_current
-            && plan.format() > FIRST_FORMAT
+            && plan.format() > known_format
             && let Err(why) = cluster.check_nodes(plan.format(), is_interrupted)
         {
             _ = plan.clean_up(&storage); // The refusal says more than an error here.

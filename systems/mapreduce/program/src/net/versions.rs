@@ -39,7 +39,7 @@ pub fn check(dialer: &Dialer, addresses: &[String], format: u8) -> Result<(), St
     let more = if outdated.len() > NAMED { " and others" } else { "" };
     Err(format!(
         "the job needs plan format {format}, and an earlier release runs at {}{more}: upgrade all \
-         nodes first",
+         nodes first, without --hold-upgrade",
         outdated[..outdated.len().min(NAMED)].join(", ")
     ))
 }

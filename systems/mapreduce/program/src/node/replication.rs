@@ -23,6 +23,7 @@ use super::server::{ListNodes, Port};
 use crate::driver::{Driver, Jobs, Setup};
 use crate::net::token::random;
 use crate::net::wire::MasterCall;
+use crate::plan;
 use crate::task::shuffle::Peers;
 
 /// The worker's folder in the node's data. It is deleted at each start, and the data may be in a
@@ -85,8 +86,9 @@ impl Replication for Masters {
             runtime.block_on(execute(&node, operation))
         });
         let (dialer, gfs) = (settings.dialer(), settings.gfs.clone());
-        let port =
-            Arc::new(Port { dialer, gfs, master, list_nodes, jobs: Jobs::default(), health });
+        let plan_format = if config.holds_upgrade { plan::SIDE_FILES_FORMAT } else { plan::FORMAT };
+        let jobs = Jobs::default();
+        let port = Arc::new(Port { dialer, gfs, master, list_nodes, jobs, health, plan_format });
         let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
         let slots = worker.is_ok().then_some(settings.slots.into());

@@ -15,7 +15,6 @@ use crate::driver::Jobs;
 use crate::net::connection::Dialer;
 use crate::net::versions;
 use crate::net::wire::{GfsAccount, MasterCall, Request};
-use crate::plan;
 use crate::task::shuffle;
 
 /// Returns the client addresses of all nodes, with a seat or without.
@@ -29,6 +28,8 @@ pub struct Port {
     pub list_nodes: ListNodes,
     pub jobs: Jobs,
     pub health: Arc<Health>,
+    /// The latest format of plans that it accepts. It is lower while the node holds an upgrade.
+    pub plan_format: u8,
 }
 
 impl Port {
@@ -54,7 +55,7 @@ impl Port {
                         shuffle::serve(job.as_deref(), map, partition, &mut connection)?;
                     }
                 }
-                Request::PlanFormat => connection.send(&plan::FORMAT)?,
+                Request::PlanFormat => connection.send(&self.plan_format)?,
                 Request::CheckNodes(format) => {
                     connection.send(&self.check_nodes(dialer, format))?
                 }
@@ -94,6 +95,14 @@ impl Port {
         {
             return Ok(Reply::Refused(why));
         }
+        if let Request::Submit(submission) = &request
+            && let Some(format) = submission.plan.first()
+            && *format > self.plan_format
+        {
+            return Ok(Reply::Refused(format!(
+                "the job needs plan format {format}: upgrade all nodes, without --hold-upgrade"
+            )));
+        }
         (self.master)(request.into_operation().ok_or("it is no request to the master")?)
     }
 }
@@ -108,6 +117,7 @@ mod tests {
     use super::*;
     use crate::net::remote::{Remote, TIMEOUT};
     use crate::net::token::Token;
+    use crate::plan;
 
     /// Serves each connection on a thread, and returns the address.
     fn listen(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> String {
@@ -131,6 +141,7 @@ mod tests {
             master: Arc::new(|_| Err("no master".into())),
             list_nodes: Box::new(move || Ok(others.clone())),
             jobs: Jobs::default(),
+            plan_format: plan::FORMAT,
         }
     }
 

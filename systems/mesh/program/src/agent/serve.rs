@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::{Args, value_parser};
 use commands::failure::Failure;
 use commands::service::export::{self, ExportFlags};
+use commands::service::hold::HoldFlag;
 use commands::service::log::{Log, LogFlags};
 use commands::service::stop::watch_for_stop;
 use commands::service::systemd::Systemd;
@@ -109,6 +110,8 @@ pub struct Serve {
     #[command(flatten)]
     export: ExportFlags,
     #[command(flatten)]
+    hold: HoldFlag,
+    #[command(flatten)]
     access: AccessFlags,
     #[command(flatten)]
     store: StoreFlags,
@@ -127,6 +130,7 @@ impl Serve {
             self.services.extend(self.data.iter().map(|data| data.join("services")));
         }
         let log = Log::start(NodeId(self.node.unwrap_or(0)), &self.log, self.log.open()?);
+        self.hold.log();
         super::probe::use_spare_files(self.max_clients());
         let runtime = commands::program::runtime()?;
         let (threads, others) = Threads::start()?;
@@ -152,6 +156,7 @@ impl Serve {
         Sources {
             paths: self.services.clone(),
             node_meta: self.node_meta.iter().cloned().collect(),
+            holds_upgrade: self.hold.hold_upgrade,
         }
     }
 
@@ -231,7 +236,8 @@ impl Serve {
         if seeds.len() > MAX_SEEDS {
             return Err(Failure::new(format!("--join takes at most {MAX_SEEDS} addresses")));
         }
-        let tags = [("role", "mesh"), ("dc", datacenter), ("build", VERSION), api::upgrade::TAG];
+        let level = if self.hold.hold_upgrade { api::upgrade::HELD_TAG } else { api::upgrade::TAG };
+        let tags = [("role", "mesh"), ("dc", datacenter), ("build", VERSION), level];
         let tags = BTreeMap::from(tags.map(|(name, value)| (name, value.to_string())));
         let me = Member { name, address, meta: encode_tags(&tags), versions: VERSIONS[..].into() };
         let period = Duration::from_millis(self.agent.gossip_interval);

@@ -9,6 +9,9 @@ use crate::memberlist::decode_tags;
 /// The tag in gossip with which an agent says what it knows: the last [`Feature`].
 pub const TAG: (&str, &str) = ("catalog", "3");
 
+/// The tag of release 4, and so of an agent that holds an upgrade.
+pub const HELD_TAG: (&str, &str) = (TAG.0, "2");
+
 #[derive(Clone, Copy)]
 pub enum Feature {
     /// Checks of nodes, and external nodes.
@@ -17,24 +20,28 @@ pub enum Feature {
     NamesAndMarks = 3,
 }
 
-/// Fails while a live agent lacks a feature. `what` names the change.
+/// Fails while this or another live agent lacks a feature. `what` names the change.
 pub fn require(running: &Running, feature: Feature, what: &str) -> Result<(), Refusal> {
     running.read(|agent| {
-        let own = &agent.gossip().me().meta;
-        for (member, _) in
-            agent.gossip().members().filter(|(it, state)| state.is_live() && it.meta != *own)
-        {
+        let me = agent.gossip().me();
+        let others =
+            agent.gossip().members().filter(|(it, state)| state.is_live() && it.meta != me.meta);
+        for member in others.map(|(member, _)| member).chain([me]) {
             let tags = decode_tags(&member.meta);
             let known = tags.get(TAG.0).and_then(|level| level.parse::<u8>().ok());
             if tags.get("role").is_some_and(|role| role == "mesh") && known < Some(feature as u8) {
                 let name = &member.name;
-                return Err(
-                    format!("{name} would overlook {what}: upgrade all agents first").into()
-                );
+                let remedy = "upgrade all agents first, without --hold-upgrade";
+                return Err(format!("{name} would overlook {what}: {remedy}").into());
             }
         }
         Ok(())
     })
+}
+
+/// Returns whether release 4 can read an instance.
+pub fn suits_release_4(instance: &Instance) -> bool {
+    instance.has_plain_name() && (instance.address.is_empty() || is_host(&instance.address))
 }
 
 /// Fails if a live agent cannot read an instance's address, or the name of its service.

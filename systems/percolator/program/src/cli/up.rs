@@ -11,6 +11,7 @@ use commands::installed;
 use commands::print::print_or_continue;
 use commands::program::runtime;
 use commands::service::export::ExportFlags;
+use commands::service::hold::HoldFlag;
 use commands::service::lifetime::Lifetime;
 use percolator_client::{Bigtable, BigtableOptions, Client, Settings};
 use serde_json::json;
@@ -33,6 +34,8 @@ pub struct Up {
     pub cluster: UpFlags,
     #[command(flatten)]
     export: ExportFlags,
+    #[command(flatten)]
+    hold: HoldFlag,
 }
 
 /// A running `synod-bigtable up`. Dropping it stops it.
@@ -50,6 +53,7 @@ impl Up {
             print_or_continue("Starting the lock service, GFS and Bigtable.");
         }
         self.export.pass_down();
+        self.hold.pass_down();
         let mut bigtable = LocalBigtable::start(flags)?;
         let mut lifetime = Lifetime::begin(flags.with_parent)?;
         runtime()?.block_on(async {

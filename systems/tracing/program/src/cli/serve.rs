@@ -8,6 +8,7 @@ use commands::cluster::up::UpFlags;
 use commands::failure::Failure;
 use commands::file;
 use commands::print::{print_notice, print_or_continue};
+use commands::service::hold::HoldFlag;
 use commands::service::lifetime::Lifetime;
 use commands::service::{memory, open_files, preflight};
 use dapper::store::Bounds;
@@ -115,6 +116,9 @@ struct Settings {
     /// are free, for Jaeger's query API and for the spans of Zipkin
     #[arg(long)]
     no_extra_ports: bool,
+    // Its formats are those of release 4, so the flag changes nothing.
+    #[command(flatten)]
+    hold: HoldFlag,
 }
 
 /// The connections at each port.
@@ -277,6 +281,7 @@ impl Settings {
     /// Runs collectors until a signal comes, or a disk fails. Ending is safe at any moment.
     async fn serve(&self, plans: Vec<Plan>, with_parent: bool, ready: &str) -> Result<(), Failure> {
         memory::use_small_pages();
+        self.hold.notice().into_iter().for_each(print_notice);
         let mut lifetime = Lifetime::begin(with_parent)?;
         let (failed, mut failures) = mpsc::unbounded_channel();
         let count = |plan: &Plan| plan.addresses.len() + plan.jaeger_addresses.len();
