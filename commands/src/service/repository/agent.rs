@@ -97,7 +97,9 @@ impl Agent<'_> {
             self.repeat_backups(interval);
         });
         // The cluster may be stopping too, but what was read must not be lost.
-        _ = self.shipping.read(&**feed);
+        if let Err(why) = self.shipping.read(&**feed) {
+            print_notice(format_args!("the last changes cannot be read: {why}"));
+        }
         while self.shipping.upload(repository)? {}
         Ok(())
     }

@@ -1,5 +1,9 @@
 //! The calls that release 5 adds to the steps of a backup: those of a continuous backup, and of a
 //! restore under another name. A node runs them on the map, and each can be repeated.
+//!
+//! Each base and each poll ends at a *landmark*: a commit of its own, to a key that no backup has. A
+//! cluster whose nodes have all returned to older directories keeps its history, but lacks the last
+//! landmark.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -11,6 +15,8 @@ use spanner_sql::{Database, Error, Import, ImportPlace, Map, code};
 
 use super::format::Rows;
 use super::steps::{Failed, HISTORY, KNOWN, Step, read, unexpected};
+
+const LANDMARK: Bytes = Bytes::from_static(b"\xff\xff\xff\xffseries end");
 
 /// The ranges that are read at the same time. Each first renews its lease, and returns 256 KiB.
 const PARALLEL_PAGES: usize = 16;
@@ -24,16 +30,21 @@ const ENOUGH_BYTES: usize = 1 << 20;
 pub enum Call {
     /// Returns [`Reply::Present`]. A cluster without a history gets one.
     Present,
+    /// Returns [`Reply::Present`], if the cluster has the landmark of this time.
+    Advance {
+        history: u64,
+        after: Timestamp,
+    },
     /// Returns [`Reply::Rows`], with the first rows of a span.
     Rows {
         history: u64,
         at: Timestamp,
         span: Span,
     },
-    /// Returns [`Reply::Changes`], with some changes up to a time, or else up to the present.
+    /// Returns [`Reply::Changes`], with some changes up to a time.
     Changes {
         history: u64,
-        at: Option<Timestamp>,
+        at: Timestamp,
         cursors: Vec<Cursor>,
     },
     /// Returns [`Reply::Place`].
@@ -53,7 +64,6 @@ pub enum Reply {
     },
     Rows(Page),
     Changes {
-        at: Timestamp,
         changes: Vec<Change>,
         rest: Vec<Cursor>,
     },
@@ -66,7 +76,10 @@ pub enum Reply {
 impl Call {
     pub async fn run(self, map: &dyn Map, database: &Database) -> Result<Reply, Failed> {
         match self {
-            Call::Present => present(map, database.begin()).await,
+            Call::Present => present(map, database).await,
+            Call::Advance { history, after } => {
+                confirm(map, history, advance(map, database, history, after).await).await
+            }
             Call::Rows { history, at, span } => {
                 let page = Step::Read(Some(at), span).run(map, database.begin()).await;
                 confirm(map, history, page.map(|(_, page)| Reply::Rows(page))).await
@@ -87,17 +100,45 @@ impl Call {
     }
 }
 
-async fn present(map: &dyn Map, transaction: Transaction) -> Result<Reply, Failed> {
+async fn present(map: &dyn Map, database: &Database) -> Result<Reply, Failed> {
     let (_, page) = read(map, View::Strong, Read::Get(HISTORY)).await?;
     if history_in(&page).is_none() {
+        let transaction = database.begin();
         let begun = begin_history(map, transaction).await;
         map.abort(transaction.number);
         begun?;
     }
-    let (at, page) = read(map, View::Strong, Read::Get(HISTORY)).await?;
+    let at = set_landmark(map, database.begin()).await?;
+    let (_, page) = read(map, View::At(at), Read::Get(HISTORY)).await?;
     match history_in(&page) {
         Some(history) => Ok(Reply::Present { history, at }),
         None => Err(Failed::ForNow("a restore has begun there".into())),
+    }
+}
+
+async fn advance(
+    map: &dyn Map,
+    database: &Database,
+    history: u64,
+    after: Timestamp,
+) -> Result<Reply, Failed> {
+    let at = set_landmark(map, database.begin()).await?;
+    let cursor = Cursor::new(Read::Get(LANDMARK).span(), Timestamp(after.0.saturating_sub(1)));
+    Ok(match changes(map, at, vec![cursor]).await? {
+        Reply::Changes { changes, .. } if changes.iter().any(|it| it.at == after) => {
+            Reply::Present { history, at }
+        }
+        Reply::Changes { .. } => Reply::Gap("the cluster has returned to older directories".into()),
+        gap => gap,
+    })
+}
+
+async fn set_landmark(map: &dyn Map, transaction: Transaction) -> Result<Timestamp, Failed> {
+    let writes = vec![Write::Put(LANDMARK, Bytes::new())];
+    let committed = map.call(Request::Commit { transaction, known: KNOWN, writes }).await;
+    match committed.inspect_err(|_| map.abort(transaction.number))? {
+        Response::Committed(at) => Ok(at),
+        _ => Err(unexpected()),
     }
 }
 
@@ -131,22 +172,15 @@ fn history_in(page: &Page) -> Option<u64> {
     value[..].try_into().ok().map(u64::from_be_bytes)
 }
 
-async fn changes(
-    map: &dyn Map,
-    mut at: Option<Timestamp>,
-    mut cursors: Vec<Cursor>,
-) -> Result<Reply, Failed> {
+async fn changes(map: &dyn Map, at: Timestamp, mut cursors: Vec<Cursor>) -> Result<Reply, Failed> {
     let mut changes = Vec::new();
     let mut bytes = 0;
     for _ in 0..MAX_ROUNDS {
         divide_last(map, &mut cursors).await?;
-        let view = at.map_or(View::Strong, View::At);
+        let view = View::At(at);
         let reads = cursors.iter().map(Cursor::read).collect();
         let pages = match map.call(Request::Read { view, known: KNOWN, reads }).await {
-            Ok(Response::Read { at: time, pages }) => {
-                at = time;
-                pages
-            }
+            Ok(Response::Read { pages, .. }) => pages,
             Ok(_) => return Err(unexpected()),
             Err(Refusal::TooOld(_)) => {
                 let why = "the cluster has collected the versions: raise --version-retention";
@@ -164,7 +198,7 @@ async fn changes(
             break;
         }
     }
-    Ok(Reply::Changes { at: at.ok_or_else(unexpected)?, changes, rest: cursors })
+    Ok(Reply::Changes { changes, rest: cursors })
 }
 
 /// Divides the last cursor at the starts of ranges, until there are enough cursors for a round.

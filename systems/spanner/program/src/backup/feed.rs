@@ -11,13 +11,13 @@ use spanner_keys::changes::Cursor;
 use spanner_keys::{Span, Timestamp};
 use spanner_sql::RESTORE_KEY;
 
-use super::Contents;
 use super::calls::{Call, Reply};
 use super::format::FORMAT;
 use super::members::Members;
 use super::steps::unexpected;
+use super::{Contents, repeat_while};
 
-/// The pause between two polls. Each renews the lease of every range, with one log entry.
+/// The pause between two polls. Each commits a landmark, and renews the lease of every range.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// The feed of the cluster with some members.
@@ -55,30 +55,40 @@ impl Feed for ClusterFeed {
     ) -> Result<Mark, FeedError> {
         let history = after.history;
         let since = Timestamp(after.position);
-        let cursors =
-            vec![Cursor::new(Span { end: Some(RESTORE_KEY.into()), ..Span::default() }, since)];
-        let first = Call::Changes { history, at: None, cursors };
-        let mut reply = self.0.call(&first.into()).map_err(io::Error::from)?;
-        loop {
-            let (at, changes, rest) = match reply {
-                Reply::Changes { at, changes, rest } => (at, changes, rest),
-                Reply::Gap(why) => return Err(FeedError::Gap(why)),
-                _ => return Err(io::Error::from(unexpected()).into()),
+        let advanced = self.0.call(&Call::Advance { history, after: since }.into());
+        let at = match advanced.map_err(io::Error::from)? {
+            Reply::Present { at, .. } => at,
+            other => return Err(setback(other)),
+        };
+        let all = Span { end: Some(RESTORE_KEY.into()), ..Span::default() };
+        let mut cursors = vec![Cursor::new(all, since)];
+        while !cursors.is_empty() {
+            // The last poll of a backup that stops must not end at Ctrl-C.
+            let call = Call::Changes { history, at, cursors }.into();
+            let changes = match repeat_while(|| Ok(()), || self.0.call(&call))? {
+                Reply::Changes { changes, rest } => {
+                    cursors = rest;
+                    changes
+                }
+                other => return Err(setback(other)),
             };
             for change in changes {
                 let bytes = postcard::to_vec(&change.edit).map_err(io::Error::other)?;
                 take(Change::new(change.at.0, Moment::from_micros(change.at.0), bytes))?;
             }
-            if rest.is_empty() {
-                // The last poll may have had a node with a wider bound on its clock.
-                return Ok(mark(history, at.max(since)));
-            }
-            reply = self.0.insist(Call::Changes { history, at: Some(at), cursors: rest })?;
         }
+        Ok(mark(history, at))
     }
 
     fn interval(&self) -> Duration {
         INTERVAL
+    }
+}
+
+fn setback(reply: Reply) -> FeedError {
+    match reply {
+        Reply::Gap(why) => FeedError::Gap(why),
+        _ => io::Error::from(unexpected()).into(),
     }
 }
 

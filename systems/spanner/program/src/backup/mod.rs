@@ -221,10 +221,17 @@ fn run(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
 }
 
 fn repeat<T>(attempt: impl Fn() -> Result<T, Failed>) -> io::Result<T> {
+    repeat_while(check_interrupt, attempt)
+}
+
+fn repeat_while<T>(
+    check: fn() -> io::Result<()>,
+    attempt: impl Fn() -> Result<T, Failed>,
+) -> io::Result<T> {
     let began = Instant::now();
     let mut backoff = BACKOFF;
     loop {
-        check_interrupt()?;
+        check()?;
         match attempt() {
             Ok(outcome) => return Ok(outcome),
             Err(Failed::ForNow(_)) if began.elapsed() < PATIENCE => park_timeout(backoff.pause()),

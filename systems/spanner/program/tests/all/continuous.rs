@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::path::Path;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use archive::{Change, Format, Mark, Moment, Reader};
@@ -184,6 +185,25 @@ fn another_cluster_a_restore_and_a_forced_cluster_each_have_another_history() {
     wait_until_ready(first.base_port());
     assert!(repository.poll().unwrap_err().contains("forced"));
     assert_ne!(Repository::new(&first).mark.history, repository.mark.history);
+}
+
+#[test]
+fn a_cluster_that_has_returned_to_older_directories_cannot_continue_the_changes() {
+    let mut cluster = cluster(1, &[]);
+    Client::new(&cluster.endpoint(0)).rows("CREATE TABLE t AS SELECT 1 id");
+    let mut repository = Repository::new(&cluster);
+    let data = cluster.node_data(0);
+    let mut restart_after = |line: &str| {
+        cluster.kill_all();
+        assert!(Command::new("sh").args(["-c", line]).arg(&data).status().unwrap().success());
+        cluster.start().unwrap();
+        wait_until_ready(cluster.base_port());
+        Client::new(&cluster.endpoint(0)).rows("UPDATE t SET id = id + 1");
+    };
+    restart_after(r#"cp -a "$0" "$0.copy""#);
+    assert_eq!(repository.poll(), Ok(1));
+    restart_after(r#"rm -r "$0" && mv "$0.copy" "$0""#);
+    assert!(repository.poll().unwrap_err().contains("older directories"));
 }
 
 #[test]
