@@ -148,7 +148,6 @@ impl<S: System> Serve<S> {
         let exporter = export::start(self.flags.export.settings(S::NAME, me))?;
         let log = Log::start(me, &self.log, outputs);
         takeover.inspect(forced::warn);
-        self.flags.effective_hold().log();
         memory::use_small_pages();
         let mut warnings = interfaces.warnings;
         warnings.extend(node::private::warning(&self.data));
@@ -271,6 +270,7 @@ impl<S: System> Serve<S> {
     /// Logs the settings that may be mistakes. `up` reports open peer ports once for all its nodes.
     fn warn_of_settings(&self, known: Vec<String>) {
         let NodeFlags { system, tls, security, .. } = &self.flags;
+        self.flags.effective_hold().log();
         for text in known.into_iter().chain(system.setting_warnings()) {
             tracing::warn!(event = "setting", "{text}");
         }

@@ -32,7 +32,7 @@ fn assert_is_refused(directory: &Path, why: &str) {
     let port = free_ports(1);
     let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
     let flags = [HOLD, &listen, "--data", directory.to_str().unwrap()];
-    for command in [&["serve", "--with-parent"][..], &["config", "check"]] {
+    for command in [&["serve", "--with-parent"][..], &["config", "check", "--"]] {
         let (code, text) = run(&[command, &flags].concat());
         assert!(code != 0 && text.contains(why) && text.contains("take a backup"), "{text}");
     }

@@ -275,9 +275,9 @@ fn a_held_node_uses_no_journal_and_one_such_node_keeps_the_format() {
     let _first = finalize(&mut cluster, 0);
     wait_for("a journal", || has_journal(&cluster, 0).then_some(()));
     wait_for("a write", || client.write_at("/file", 0, b"S").ok());
-    assert!(client.log_writer("/log").is_err_and(|error| error.is_unsupported()));
+    assert!(client.seal("/log").is_err_and(|error| error.is_unsupported()));
 
     let _second = finalize(&mut cluster, 1);
-    wait_for("format 11", || client.log_writer("/log").ok());
+    wait_for("format 11", || client.seal("/log").ok());
     assert_eq!(client.read("/file").unwrap(), b"Small");
 }
