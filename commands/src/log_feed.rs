@@ -28,6 +28,9 @@ const BASE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time for which a silent endpoint may still turn out to have what the others have discarded.
 const GAP_PATIENCE: Duration = Duration::from_secs(10);
 
+/// How far the clock may go back, or differ between the machines of two backups.
+const CLOCK_STEP: Duration = Duration::from_secs(10);
+
 /// The size of the largest record of a base. A part has fitted a message between nodes.
 const MAX_RECORD_BYTES: usize = 1 << 30;
 
@@ -169,6 +172,10 @@ impl Feed for LogFeed {
         after: Mark,
         take: &mut dyn FnMut(Change) -> io::Result<()>,
     ) -> Result<Mark, FeedError> {
+        // All later changes would get that time, and so be missing from their true moments.
+        if after.time.since(Moment::now()) > CLOCK_STEP {
+            return Err(FeedError::Gap("the clock of the backup was ahead".into()));
+        }
         let reading = &mut *self.reading.lock().unwrap_or_else(PoisonError::into_inner);
         let mut mark = after;
         let mut reasons = Vec::new();

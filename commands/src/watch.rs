@@ -32,10 +32,12 @@ fn watch_signals() -> io::Result<()> {
         signal(SignalKind::interrupt())?
     };
     thread::Builder::new().name("interrupts".into()).spawn(move || {
-        while runtime.block_on(interrupts.recv()).is_some() {
-            if INTERRUPTED.swap(true, Ordering::Relaxed) {
-                std::process::exit(130);
-            }
+        // Another thread may set the flag for the same signal.
+        if runtime.block_on(interrupts.recv()).is_some() {
+            INTERRUPTED.store(true, Ordering::Relaxed);
+        }
+        if runtime.block_on(interrupts.recv()).is_some() {
+            std::process::exit(130);
         }
     })?;
     Ok(())

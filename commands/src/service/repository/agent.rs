@@ -3,7 +3,8 @@
 //! The repository says when the next backup is due, so a restart takes none early, and several
 //! agents share one schedule.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, ErrorKind};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -21,7 +22,7 @@ use super::probes::{self, Job, Status};
 use super::scratch::Scratch;
 use super::shipping::{Shipping, UPLOAD_INTERVAL};
 use super::vault::Vault;
-use crate::backup::{Feed, Summary};
+use crate::backup::{Feed, Summary, check_interrupt};
 use crate::cluster::top::bytes;
 use crate::failure::Failure;
 use crate::print::{print_notice, print_or_continue};
@@ -37,8 +38,8 @@ const LOOK_INTERVAL: Duration = Duration::from_mins(5);
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), LOOK_INTERVAL);
 
-/// The time by which a backup may be ahead of this clock, and still count for the schedule.
-const CLOCK_ERROR: Duration = Duration::from_mins(15);
+/// The age at which a backup that is not good is replaced, whatever the schedule says.
+const RETAKE_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Where backups come from.
 pub enum Source {
@@ -58,13 +59,17 @@ pub struct Agent<'a> {
 }
 
 impl Agent<'_> {
-    pub fn run(vault: &Vault, source: &Source, flags: &SaveFlags) -> Result<(), Failure> {
+    pub fn run(
+        system: &'static str,
+        open: &dyn Fn() -> io::Result<Vault>,
+        source: &Source,
+        flags: &SaveFlags,
+    ) -> Result<(), Failure> {
         let status = Status::new(flags.interval().unwrap_or_default(), flags.continuous);
         let status = Arc::new(Mutex::new(status));
-        let agent = Agent { vault, source, flags, shipping: Shipping::default(), status };
         match (flags.admin, flags.interval()) {
             (Some(_), None) => return Err(Failure::new("--admin needs --every or --continuous")),
-            (Some(address), _) => probes::listen(address, vault.system, &agent.status)?,
+            (Some(address), _) => probes::listen(address, system, &status)?,
             (None, _) => {}
         }
         let lifetime = Lifetime::begin(false)?;
@@ -73,6 +78,18 @@ impl Agent<'_> {
             lifetime.block_until_stop();
             interrupt().store(true, Ordering::Relaxed);
         });
+        let vault = &loop {
+            match open() {
+                Err(why) if why.kind() == ErrorKind::NotConnected && flags.interval().is_some() => {
+                    lock(&status).note(Job::Open, Some(why.to_string()));
+                    pause(UPLOAD_INTERVAL, || false);
+                    check_interrupt().map_err(|_| Failure::new(why.to_string()))?;
+                }
+                opened => break opened.map_err(|why| Failure::new(why.to_string()))?,
+            }
+        };
+        lock(&status).note(Job::Open, None);
+        let agent = Agent { vault, source, flags, shipping: Shipping::default(), status };
         let result = match flags.interval() {
             Some(interval) => agent.follow_schedule(interval),
             None => agent.take().and_then(|backup| agent.accept(&backup)),
@@ -164,17 +181,16 @@ impl Agent<'_> {
     fn take_if_due(&self, interval: Duration) -> io::Result<Backup> {
         let now = Moment::now();
         let mut backups = self.vault.repository.catalog()?.usable;
-        backups.retain(|backup| backup.description.time.since(now) < CLOCK_ERROR);
-        if !self.flags.verify
-            && let Some(good) = backups.iter().rfind(|backup| !backup.description.is_partial)
-        {
+        if let Some(good) = backups.iter().rfind(|backup| backup.is_good()) {
             lock(&self.status).last_backup = good.description.time;
         }
         backups.retain(|backup| backup.description.mark.is_some() || !self.flags.continuous);
+        let is_fresh = |last: &Backup| {
+            let age = now.since(last.description.time);
+            age < interval && (last.is_good() || age < RETAKE_INTERVAL)
+        };
         match backups.pop() {
-            Some(last) if now.since(last.description.time) < interval && !self.needs_base() => {
-                Ok(last)
-            }
+            Some(last) if is_fresh(&last) && !self.needs_base() => Ok(last),
             _ => self.take(),
         }
     }
@@ -184,9 +200,12 @@ impl Agent<'_> {
         let scratch = Scratch::new()?;
         let mut description = Description::new(Moment::now(), String::new());
         let summary = match self.source {
-            Source::Command(child) => child.back_up(&scratch)?,
+            Source::Command(child) => {
+                description.scope = child.scope();
+                child.back_up(&scratch)?
+            }
             Source::Feed(feed) => {
-                feed.save_base(&std::fs::File::create_new(scratch.backup())?, &mut |mark| {
+                feed.save_base(&File::create_new(scratch.backup())?, &mut |mark| {
                     self.shipping.begin_base(mark);
                     description.mark = Some(mark);
                     description.time = mark.time;
@@ -194,7 +213,7 @@ impl Agent<'_> {
             }
         };
         description.contents.clone_from(&summary.text);
-        description.is_partial = summary.omission.is_some();
+        description.warnings = [summary.omission.as_slice(), &summary.warnings].concat();
         summary.omission.iter().for_each(print_notice);
         let increments = match self.flags.keep {
             _ if self.flags.full => Increments::Never,
@@ -210,11 +229,19 @@ impl Agent<'_> {
     /// Counts a backup as good if it is, and then removes old ones.
     fn accept(&self, backup: &Backup) -> io::Result<()> {
         let time = backup.description.time;
-        if backup.description.is_partial {
-            return Err(io::Error::other(format!("the backup of {time} lacks data")));
-        }
+        let mut warnings = backup.description.warnings.clone();
         if self.flags.verify {
-            print_notice(self.vault.verify(Some(time), &self.flags.node_flags)?.text);
+            // The last moment has the changes after a base too.
+            let at = self.shipping.restorable().unwrap_or(time).max(time);
+            print_notice(self.vault.verify(Some(at), &self.flags.node_flags)?.text);
+            let backups = self.vault.repository.catalog()?.usable;
+            let verified = backups.into_iter().find(|it| it.name == backup.name);
+            warnings = verified.map_or(warnings, |it| it.description.warnings);
+        }
+        if let Some(why) = warnings.first() {
+            return Err(io::Error::other(format!(
+                "the backup of {time} is stored, but not good: {why}"
+            )));
         }
         lock(&self.status).last_backup = time;
         if let Some(keep) = self.flags.keep {

@@ -27,6 +27,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const TRIAL_SECONDS: u64 = 90;
 const MAX_TRIAL_SECONDS: u64 = 86_400;
 
+/// The flags with which a `backup` saves only a part of its cluster.
+const SCOPE_FLAGS: [&str; 3] = ["--path=", "--tables=", "--host="];
+
 /// A command of this program, without its file.
 pub struct Child {
     program: PathBuf,
@@ -61,6 +64,12 @@ impl Child {
         });
         child.words.extend(given_flags(own, given)?);
         Ok(child)
+    }
+
+    /// Returns its flags that choose a part of a cluster.
+    pub fn scope(&self) -> String {
+        let is_scope = |word: &&String| SCOPE_FLAGS.iter().any(|flag| word.starts_with(flag));
+        Vec::from_iter(self.words.iter().filter(is_scope).cloned()).join(" ")
     }
 
     /// Runs `backup`, which has printed its warnings when this returns.
@@ -142,7 +151,10 @@ impl Child {
             command.stderr(File::create(log)?);
         }
         // In its own group it gets one request to stop, whoever has sent that, and so can clean up.
-        let mut child = command.process_group(0).spawn()?;
+        command.process_group(0);
+        #[cfg(target_os = "linux")]
+        stop_with_parent(&mut command);
+        let mut child = command.spawn()?;
         let status = loop {
             if let Some(status) = child.try_wait()? {
                 break status;
@@ -163,4 +175,13 @@ impl Outcome {
     fn fields(&self) -> Map<String, Value> {
         serde_json::from_str(self.output.lines().last().unwrap_or_default()).unwrap_or_default()
     }
+}
+
+/// Lets a child get Ctrl-C when this thread ends, however that happens.
+#[cfg(target_os = "linux")]
+#[expect(unsafe_code, reason = "the setting must be made between fork and exec")]
+fn stop_with_parent(command: &mut process::Command) {
+    let ask = || Ok(rustix::process::set_parent_process_death_signal(Some(Signal::INT))?);
+    // SAFETY: the function makes one system call, and neither allocates nor takes a lock.
+    unsafe { command.pre_exec(ask) };
 }

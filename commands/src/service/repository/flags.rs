@@ -21,7 +21,7 @@ const USUAL_INTERVAL: Duration = Duration::from_hours(24);
 
 const EXAMPLES: &str = "\
 A repository is a directory, or s3://BUCKET/PREFIX. A bucket needs AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL. TMPDIR needs room for three backups.
+AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL. TMPDIR needs room for four backups.
 
   synod backup --repository s3://backups/shop --every 6h --keep 14d
   synod repository list s3://backups/shop

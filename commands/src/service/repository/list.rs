@@ -16,7 +16,7 @@ pub fn print(vault: &Vault) -> Result<(), Failure> {
     let windows = vault.repository.windows(&catalog.usable).map_err(|why| vault.fail(why))?;
     catalog.broken.values().for_each(|why| print_notice(format_args!("WARNING: {why}")));
     if asks_for_json() {
-        let good = catalog.usable.iter().rfind(|backup| !backup.description.is_partial);
+        let good = catalog.usable.iter().rfind(|backup| backup.is_good());
         let window = |it: &Window| json!({ "from": it.from.to_string(), "to": it.to.to_string() });
         return print_json(&json!({
             "system": vault.system,
@@ -35,8 +35,8 @@ pub fn print(vault: &Vault) -> Result<(), Failure> {
     ]);
     for backup in &catalog.usable {
         let Backup { description, stored_bytes, .. } = backup;
-        let omission = if description.is_partial { "INCOMPLETE, " } else { "" };
-        let contents = format!("{omission}{}", description.contents);
+        let warnings = description.warnings.iter().map(|why| format!("; WARNING: {why}"));
+        let contents = description.contents.clone() + &String::from_iter(warnings);
         let sizes = [backup.bytes, *stored_bytes].map(bytes);
         table.push([&description.time, &kind(backup), &sizes[0], &sizes[1], &contents]);
     }
@@ -56,7 +56,7 @@ pub fn describe(backup: &Backup) -> Value {
         "bytes": backup.bytes,
         "stored_bytes": backup.stored_bytes,
         "contents": backup.description.contents,
-        "complete": !backup.description.is_partial,
+        "warnings": backup.description.warnings,
     })
 }
 

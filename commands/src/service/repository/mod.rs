@@ -52,9 +52,9 @@ impl Host<'_> {
         if name == REPOSITORY {
             Some(read(given).and_then(|action| self.act(action)))
         } else if name == backup.get_name() {
-            self.back_up(backup, given).transpose().map(|result| result.map(drop))
+            self.back_up(backup, given).transpose()
         } else if name == restore.get_name() {
-            self.restore(restore, given).transpose().map(|result| result.map(drop))
+            self.restore(restore, given).transpose()
         } else {
             None
         }
@@ -78,8 +78,9 @@ impl Host<'_> {
             }
         };
         let place = Place { location, key: flags.key.clone() };
-        let vault = Vault::open_or_create(&place, self.system, self.replay)?;
-        Agent::run(&vault, &source, &flags).map(Some)
+        self.check_node_flags(&flags.node_flags)?;
+        let open = || Vault::open_or_create(&place, self.system, self.replay);
+        Agent::run(self.system, &open, &source, &flags).map(Some)
     }
 
     fn restore(&self, command: &Command, given: &ArgMatches) -> Result<Option<()>, Failure> {
@@ -100,11 +101,23 @@ impl Host<'_> {
         child.restore(&scratch, &vault.name(), Some(at)).map(Some)
     }
 
+    /// Checks the flags of the temporary node, which `drill` starts.
+    fn check_node_flags(&self, flags: &[String]) -> Result<(), Failure> {
+        let Some(drill) = self.program.find_subcommand("drill") else { return Ok(()) };
+        let parsed = drill.clone().no_binary_name(true).try_get_matches_from(flags);
+        parsed.map(drop).map_err(|error| {
+            let why = error.to_string();
+            let why = why.lines().next().unwrap_or_default().trim_start_matches("error: ");
+            Failure::new(format!("--node-flag takes the flags that `drill` has for nodes: {why}"))
+        })
+    }
+
     fn act(&self, action: Action) -> Result<(), Failure> {
         let open = |place| Vault::open(place, self.system, self.replay);
         match &action {
             Action::List { place, .. } => list::print(&open(place)?),
             Action::Verify { place, at, node_flags, .. } => {
+                self.check_node_flags(node_flags)?;
                 let vault = open(place)?;
                 let summary = vault.verify(*at, node_flags).map_err(|why| vault.fail(why))?;
                 summary.print(self.system, Path::new(&vault.name()), asks_for_json())

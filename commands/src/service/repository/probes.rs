@@ -20,6 +20,7 @@ use crate::program::runtime;
 /// A job that is repeated.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Job {
+    Open,
     BackUp,
     ReadChanges,
     StoreChanges,
@@ -45,6 +46,7 @@ impl Status {
     /// Records the end of an attempt, and prints it if the job begins or ceases to fail.
     pub fn note(&mut self, job: Job, failure: Option<String>) {
         let what = match job {
+            Job::Open => "opening the repository",
             Job::BackUp => "the backup",
             Job::ReadChanges => "reading changes",
             Job::StoreChanges => "storing changes",

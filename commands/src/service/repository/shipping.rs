@@ -17,7 +17,8 @@ use crate::print::print_notice;
 /// The least time between two uploads: about 29,000 objects on a busy day.
 pub const UPLOAD_INTERVAL: Duration = Duration::from_secs(3);
 
-/// The changes that may wait for the repository. Further ones stay in the cluster while it has them.
+/// The most changes in temporary files. Reads pause from half of it on, and further changes then
+/// stay in the cluster while it has them.
 const MAX_WAITING_BYTES: u64 = 1 << 30;
 
 /// The changes that were read, and how far the repository has them.
@@ -30,6 +31,9 @@ struct State {
     cursor: Option<Mark>,
     /// Whether the repository has a base that leads to the cursor.
     has_base: bool,
+    /// The base that has begun last, and whether the repository has it.
+    last_base: Option<Mark>,
+    is_last_base_stored: bool,
     /// The batches that wait, without the one that is being uploaded.
     waiting: VecDeque<Batch>,
     uploading_bytes: u64,
@@ -58,6 +62,8 @@ impl Shipping {
     /// Reads the changes after a base from now on, unless it reads those of its history already.
     pub fn begin_base(&self, mark: Mark) {
         let mut state = lock(&self.0);
+        state.last_base = Some(mark);
+        state.is_last_base_stored = false;
         if state.cursor.is_none_or(|cursor| cursor.history != mark.history) {
             state.cursor = Some(mark);
             state.has_base = false;
@@ -67,8 +73,9 @@ impl Shipping {
     /// Notes that the repository has the base that has begun last.
     pub fn finish_base(&self, mark: Mark) {
         let mut state = lock(&self.0);
+        state.is_last_base_stored = true;
         state.has_base = state.cursor.is_some();
-        state.restorable = state.restorable.max(Some(mark.time));
+        state.reach(mark.time);
     }
 
     /// Reads the next changes.
@@ -134,13 +141,19 @@ impl Shipping {
             }
         }
         if state.has_base {
-            state.restorable = state.restorable.max(Some(batch.end().time));
+            state.reach(batch.end().time);
         }
         Ok(true)
     }
 }
 
 impl State {
+    fn reach(&mut self, time: Moment) {
+        // A time from a wrong clock must not hide that later changes are late.
+        self.restorable.take_if(|earlier| *earlier > Moment::now());
+        self.restorable = self.restorable.max(Some(time));
+    }
+
     fn enqueue(&mut self, batch: Batch) -> io::Result<()> {
         match self.waiting.back_mut() {
             Some(last) if last.end() == batch.after() => last.append(&batch)?,
@@ -152,8 +165,8 @@ impl State {
     fn give_up(&mut self, after: Mark, why: &str) {
         let time = after.time;
         print_notice(format_args!("WARNING: a gap begins at {time}, up to a new backup: {why}"));
-        self.cursor = None;
-        self.has_base = false;
+        self.cursor = self.last_base.filter(|base| base.position > after.position);
+        self.has_base = self.cursor.is_some() && self.is_last_base_stored;
     }
 }
 
@@ -230,5 +243,13 @@ mod tests {
         let segments = repository.segments(Moment::default()).unwrap();
         let spans = Vec::from_iter(segments.iter().map(|it| (it.after, it.end.position)));
         assert_eq!(spans, [(1, 4), (7, 8)]);
+
+        // A base that has begun behind a gap ends it.
+        shipping.resume(mark(8));
+        shipping.begin_base(mark(11));
+        (0..2).for_each(|_| shipping.read(&Window(11, 12)).unwrap());
+        shipping.finish_base(mark(11));
+        assert!(shipping.upload(repository).unwrap());
+        assert_eq!((restorable(), shipping.needs_base()), (Some(12), false));
     }
 }

@@ -1,7 +1,8 @@
 //! The repository of one system, as commands use it.
 
 use std::fmt::Display;
-use std::io::{self, Seek};
+use std::fs::File;
+use std::io::{self, Read, Seek};
 use std::path::Path;
 
 use archive::Moment;
@@ -11,9 +12,10 @@ use super::child::Child;
 use super::flags::Place;
 use super::progress;
 use super::scratch::Scratch;
-use crate::backup::{Recording, Replay, Summary};
+use crate::backup::{Recording, Replay, Summary, check_interrupt};
 use crate::failure::Failure;
 use crate::file;
+use crate::print::print_notice;
 
 /// An open repository, with what turns its content into backups of a system.
 pub struct Vault {
@@ -34,13 +36,15 @@ impl Vault {
         replay: Option<Replay>,
     ) -> Result<Vault, Failure> {
         Vault::new(place, system, replay, Repository::open)
+            .map_err(|it| Failure::new(it.to_string()))
     }
 
+    /// Opens or creates a repository. The error is `NotConnected` if a later attempt may succeed.
     pub fn open_or_create(
         place: &Place,
         system: &'static str,
         replay: Option<Replay>,
-    ) -> Result<Vault, Failure> {
+    ) -> io::Result<Vault> {
         Vault::new(place, system, replay, Repository::open_or_create)
     }
 
@@ -62,7 +66,13 @@ impl Vault {
     pub fn fetch(&self, at: Option<Moment>, output: &Path) -> io::Result<Moment> {
         let repository = self.watched();
         let catalog = repository.catalog()?;
+        if at.is_none() {
+            repository.check_history(&catalog)?;
+        }
         let plan = repository.plan(&catalog, at)?;
+        for warning in &plan.backup.description.warnings {
+            print_notice(format_args!("WARNING about the backup of {}: {warning}", plan.at));
+        }
         self.carry_out(&repository, &catalog, &plan, output)?;
         Ok(plan.at)
     }
@@ -75,8 +85,17 @@ impl Vault {
             summary = self.read_all()?;
         }
         let scratch = Scratch::new()?;
-        let at = self.fetch(at, &scratch.backup())?;
-        self.drill.try_restore(&scratch, node_flags)?;
+        let repository = self.watched();
+        let catalog = repository.catalog()?;
+        let plan = repository.plan(&catalog, at)?;
+        let restored = self.carry_out(&repository, &catalog, &plan, &scratch.backup());
+        drop(repository);
+        let restored = restored.and_then(|()| self.drill.try_restore(&scratch, node_flags));
+        check_interrupt()?;
+        // A reader of the repository may have no right to write.
+        _ = self.repository.note_verdict(&plan.backup, restored.is_ok());
+        restored?;
+        let at = plan.at;
         let summary = summary.with("at", at.to_string());
         Ok(summary.worded(|read| format!("{read}A new node has restored the state of {at}.")))
     }
@@ -86,14 +105,15 @@ impl Vault {
         system: &'static str,
         replay: Option<Replay>,
         open: Open,
-    ) -> Result<Vault, Failure> {
+    ) -> io::Result<Vault> {
         let mut key = Key::NONE;
         if let Some(path) = &place.key.encryption_key_file {
             key = read_key(path).map_err(|why| file::fail(path, why))?;
         }
         let location = place.location.clone();
         let repository = open(&location, system, key);
-        let repository = repository.map_err(|why| Failure::new(format!("{location}: {why}")))?;
+        let repository =
+            repository.map_err(|why| io::Error::new(why.kind(), format!("{location}: {why}")))?;
         Ok(Vault { repository, system, location, replay, drill: Child::new(system, "drill")? })
     }
 
@@ -105,7 +125,7 @@ impl Vault {
         output: &Path,
     ) -> io::Result<()> {
         if plan.backup.description.mark.is_none() {
-            let file = std::fs::File::create_new(output)?;
+            let file = File::create_new(output)?;
             return repository.fetch(&catalog.usable, &plan.backup, &file);
         }
         let replay = self.replay.ok_or_else(|| io::Error::other("it needs a later release"))?;
@@ -138,7 +158,7 @@ impl Vault {
 fn read_key(path: &Path) -> io::Result<Key> {
     const MAX_KEY_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
-    io::copy(&mut io::Read::take(std::fs::File::open(path)?, MAX_KEY_BYTES + 1), &mut bytes)?;
+    File::open(path)?.take(MAX_KEY_BYTES + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MAX_KEY_BYTES {
         return Err(io::Error::other("a key has at most 64 KiB"));
     }

@@ -18,8 +18,15 @@ use crate::change::{Mark, Moment};
 /// The directory of all backups.
 pub const BACKUPS: &str = "backups";
 
+/// The warning of a backup that a node could not restore.
+const FAILED: &str = "it has failed its verification";
+
 /// The most backups in a chain. A restore copies its file once for each.
 const MAX_CHAIN: usize = 30;
+
+/// The time by which a backup may be ahead of this machine's clock. A later one counts as broken,
+/// because it would pass for the last one until its time has come.
+pub const CLOCK_ERROR: Duration = Duration::from_mins(15);
 
 /// What a backup says about itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,8 +38,12 @@ pub struct Description {
     pub mark: Option<Mark>,
     /// What it has, for people.
     pub contents: String,
-    /// Whether its command has left out data that it should have copied.
-    pub is_partial: bool,
+    /// The flags that have chosen a part of the cluster. All backups of a repository have the same.
+    #[serde(default)]
+    pub scope: String,
+    /// What it may lack, or why it has failed its verification. A *good* backup has none.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 /// A backup in a repository. Its manifest is this as JSON.
@@ -69,14 +80,14 @@ pub enum Increments {
 pub struct Catalog {
     /// Those whose chains are whole, oldest first.
     pub usable: Vec<Backup>,
-    /// Those with a damaged manifest or without their parent: each name with a sentence.
+    /// Those with a damaged manifest, without their parent, or from the future: each name with a sentence.
     pub broken: BTreeMap<String, String>,
     /// The names of those without a manifest.
     pub(super) unfinished: Vec<String>,
 }
 
 impl Repository {
-    /// Stores a file as a backup. `warn` learns why it is whole, if its parent is damaged.
+    /// Stores a file as a backup. `warn` learns why it is whole, if an increment fails.
     ///
     /// # Errors
     /// Fails if the repository or the temporary directory does.
@@ -87,6 +98,13 @@ impl Repository {
         increments: Increments,
         warn: impl FnOnce(String),
     ) -> io::Result<Backup> {
+        let earlier = self.catalog()?.usable;
+        if let Some(last) = earlier.last().filter(|it| it.description.scope != description.scope) {
+            return Err(io::Error::other(format!(
+                "its backups have the scope `{}`, and this one `{}`. Give each scope a repository",
+                last.description.scope, description.scope
+            )));
+        }
         let mut data = tempfile()?;
         unchained::strip(file, &data)?;
         let mut backup = Backup {
@@ -97,7 +115,6 @@ impl Repository {
             stored_bytes: 0,
             digest: digest(file)?,
         };
-        let earlier = self.catalog()?.usable;
         if let Some(parent) = choose_parent(&earlier, &backup.description, increments) {
             match self.difference(&earlier, parent, &data) {
                 // An increment that saves little is not worth its dependence.
@@ -106,7 +123,9 @@ impl Repository {
                     data = delta;
                     backup.parent = Some(parent.name.clone());
                 }
-                Err(why) if is_damage(&why) => warn(format!("{why}, so this backup is whole")),
+                Err(why) if is_damage(&why) || why.kind() == ErrorKind::StorageFull => {
+                    warn(format!("{why}, so this backup is whole"));
+                }
                 Err(why) => return Err(why),
             }
         }
@@ -143,18 +162,24 @@ impl Repository {
     /// # Errors
     /// Fails if the repository cannot be reached.
     pub fn catalog(&self) -> io::Result<Catalog> {
+        // A bucket may have a rule that removes old objects.
+        self.read_marker().map_err(|why| io::Error::other(why.to_string()))?;
         let mut catalog = Catalog::default();
         let mut found = Vec::new();
         for name in self.store.list(BACKUPS)?.into_iter().filter(|name| began(name).is_some()) {
             match self.manifest(&name) {
-                Ok(backup) => found.push(backup),
+                Ok(backup) => found.push(self.with_verdict(backup)?),
                 Err(why) if why.kind() == ErrorKind::NotFound => catalog.unfinished.push(name),
                 Err(why) if is_damage(&why) => _ = catalog.broken.insert(name, why.to_string()),
                 Err(why) => return Err(why),
             }
         }
         for backup in &found {
-            if chain(&found, backup).last().is_some_and(|first| first.parent.is_none()) {
+            let time = backup.description.time;
+            if time.since(Moment::now()) > CLOCK_ERROR {
+                let why = format!("the backup of {time} is in the future. Check the clocks");
+                catalog.broken.insert(backup.name.clone(), why);
+            } else if chain(&found, backup).last().is_some_and(|first| first.parent.is_none()) {
                 catalog.usable.push(backup.clone());
             } else {
                 let why = format!("{BACKUPS}/{} needs a backup that is lost", backup.name);
@@ -166,6 +191,29 @@ impl Repository {
             (time, mark.map(|mark| mark.position))
         });
         Ok(catalog)
+    }
+
+    /// Notes whether a backup has passed a verification. A failure is one of its warnings, until a
+    /// later one succeeds.
+    ///
+    /// # Errors
+    /// Fails if the repository does.
+    pub fn note_verdict(&self, backup: &Backup, has_passed: bool) -> io::Result<()> {
+        let name = verdict_of(&backup.name);
+        match (has_passed, backup.description.warnings.iter().any(|it| it == FAILED)) {
+            (true, true) => self.store.delete(&name),
+            (false, false) => self.store.put(&name, FAILED.as_bytes()),
+            _ => Ok(()),
+        }
+    }
+
+    fn with_verdict(&self, mut backup: Backup) -> io::Result<Backup> {
+        match self.store.get(&verdict_of(&backup.name)) {
+            Ok(_) => backup.description.warnings.push(FAILED.into()),
+            Err(why) if why.kind() == ErrorKind::NotFound => {}
+            Err(why) => return Err(why),
+        }
+        Ok(backup)
     }
 
     pub(super) fn remove(&self, name: &str) -> io::Result<()> {
@@ -211,8 +259,15 @@ impl Repository {
     }
 }
 
+impl Backup {
+    /// Returns whether it has no warning.
+    pub fn is_good(&self) -> bool {
+        self.description.warnings.is_empty()
+    }
+}
+
 impl Description {
-    /// Returns the description of a complete backup that is no base.
+    /// Returns the description of a good backup that is no base.
     pub fn new(time: Moment, contents: String) -> Description {
         Description { time, contents, ..Description::default() }
     }
@@ -253,6 +308,10 @@ fn choose_parent<'a>(
 
 fn data_of(name: &str) -> String {
     format!("{BACKUPS}/{name}/data")
+}
+
+fn verdict_of(name: &str) -> String {
+    format!("{BACKUPS}/{name}/failed")
 }
 
 fn manifest_of(name: &str) -> String {

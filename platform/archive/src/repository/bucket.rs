@@ -76,7 +76,8 @@ impl Bucket {
         Ok(Bucket { bucket, prefix: prefix.into(), credentials, agent })
     }
 
-    /// Sends a request that is safe to repeat, and returns the body of its response.
+    /// Sends a request that is safe to repeat, and returns the body of its response. The error is
+    /// `NotConnected` if a later attempt may succeed.
     fn call(&self, method: &Method, url: &str, body: &[u8]) -> io::Result<Vec<u8>> {
         let mut pauses = PAUSES.into_iter();
         loop {
@@ -86,7 +87,10 @@ impl Bucket {
                 (Err(Failed::ForNow(_)), Some(pause)) => thread::sleep(pause),
                 (Err(Failed::ForNow(why)), None) => {
                     let server = self.bucket.base_url().origin().ascii_serialization();
-                    return Err(io::Error::other(format!("{server}: {why}")));
+                    return Err(io::Error::new(
+                        ErrorKind::NotConnected,
+                        format!("{server}: {why}"),
+                    ));
                 }
             }
         }

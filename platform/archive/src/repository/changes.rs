@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tempfile::tempfile;
 
-use super::backups::{Backup, Catalog, began, stamp};
+use super::backups::{Backup, CLOCK_ERROR, Catalog, began, stamp};
 use super::key::random;
 use super::objects::Repository;
 use super::timeline::{Plan, Segment, Timeline, Window, describe_gap};
@@ -188,6 +188,26 @@ impl Repository {
         timeline.plan(at).ok_or_else(|| io::Error::other(describe_gap(&timeline.windows(), at)))
     }
 
+    /// Checks that the last base continues the one before it. Otherwise it may be that of the empty
+    /// cluster which waits for a restore.
+    ///
+    /// # Errors
+    /// Names the last moments of both.
+    pub fn check_history(&self, catalog: &Catalog) -> io::Result<()> {
+        let history = |backup: &Backup| backup.description.mark.map(|mark| mark.history);
+        let mut bases = catalog.usable.iter().rev().filter(|it| history(it).is_some());
+        let (Some(last), Some(earlier)) = (bases.next(), bases.next()) else { return Ok(()) };
+        if history(last) == history(earlier) {
+            return Ok(());
+        }
+        let windows = self.windows(&[earlier.clone(), last.clone()])?;
+        Err(io::Error::other(format!(
+            "its cluster has been replaced, restored or forced. Choose --at {} for the earlier \
+             one, or --at {} for the present one",
+            windows[0].to, windows[1].to
+        )))
+    }
+
     /// Returns the changes from the base of a plan up to its moment, each once.
     pub fn changes<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = io::Result<Change>> {
         let mut changes = Changes {
@@ -254,7 +274,7 @@ pub fn hour_of(time: Moment) -> String {
 /// Returns the earliest end of a segment that may continue a base. The two may have their times
 /// from different clocks.
 pub fn earliest_use(base: Mark) -> Moment {
-    base.time.before(Duration::from_mins(15))
+    base.time.before(CLOCK_ERROR)
 }
 
 fn last_moment(catalog: &Catalog, timeline: &Timeline) -> io::Result<Moment> {
@@ -264,7 +284,10 @@ fn last_moment(catalog: &Catalog, timeline: &Timeline) -> io::Result<Moment> {
     };
     // A name has whole seconds.
     let is_later = |name: &str| began(name) >= Some(last.before(Duration::from_secs(1)));
-    let lost = match (catalog.broken.iter().rfind(|(it, _)| is_later(it)), timeline.last_change()) {
+    let lost = match (
+        catalog.broken.iter().rfind(|(it, _)| is_later(it)),
+        timeline.last_change(Moment::now()),
+    ) {
         (Some((_, why)), _) => why.clone(),
         (None, Some(end)) if end > last => format!("its changes up to {end} follow a gap"),
         _ => return Ok(last),

@@ -5,10 +5,11 @@
 //! repository.json            the version of this layout, the system, and a check of the key
 //! backups/NAME/data          a whole backup, or its difference from an earlier one
 //! backups/NAME/manifest      its time, its parent and its digest
+//! backups/NAME/failed        exists while its last verification has failed
 //! changes/HOUR/NAME          a segment: the changes between two marks, which its name has
 //! ```
 //!
-//! Every object but the first is compressed, and either encrypted or checksummed together with its
+//! Every object with data is compressed, and either encrypted or checksummed together with its
 //! name. Content above 8 MiB continues in `NAME.0`, `NAME.1` and so on, which are written first.
 //!
 //! No object ever changes. A backup exists once its manifest does, which is written last and

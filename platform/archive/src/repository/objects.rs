@@ -45,7 +45,7 @@ pub enum Transfer {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Marker {
+pub(super) struct Marker {
     format: u64,
     #[serde(default)]
     system: String,
@@ -152,7 +152,7 @@ impl Repository {
         decompress(packed, length).map_err(|_| damaged(name))
     }
 
-    fn create(&self, system: &str) -> io::Result<()> {
+    pub(super) fn create(&self, system: &str) -> io::Result<()> {
         let mut names = self.store.list("")?;
         names.retain(|name| !name.starts_with('.') && name != "lost+found");
         if names.iter().any(|name| name == MARKER) {
@@ -167,15 +167,18 @@ impl Repository {
         self.store.put(MARKER, &serde_json::to_vec_pretty(&marker)?)
     }
 
+    pub(super) fn read_marker(&self) -> io::Result<Marker> {
+        match self.store.get(MARKER) {
+            Err(why) if why.kind() == ErrorKind::NotFound => Err(io::Error::other(format!(
+                "it is no repository, because it has no {MARKER}. `backup --repository` creates one"
+            ))),
+            marker => serde_json::from_slice(&marker?).map_err(|_| damaged(MARKER)),
+        }
+    }
+
     fn check(&self, system: &str) -> io::Result<()> {
         let refuse = |why: &str| Err(io::Error::other(why));
-        let marker = match self.store.get(MARKER) {
-            Err(why) if why.kind() == ErrorKind::NotFound => {
-                return refuse("it is no repository. `backup --repository` creates one");
-            }
-            marker => marker?,
-        };
-        let marker: Marker = serde_json::from_slice(&marker).map_err(|_| damaged(MARKER))?;
+        let marker = self.read_marker()?;
         if marker.format > FORMAT {
             return refuse("a later release has written it. Use that one");
         }

@@ -14,21 +14,21 @@ const UPLOAD_TIME: Duration = Duration::from_hours(7 * 24);
 
 impl Repository {
     /// Removes old backups and changes, and returns the number of those backups. Every moment of
-    /// the time to `keep` before the last complete backup stays, and all later ones.
+    /// the time to `keep` before the last good backup stays, and all later ones.
     ///
     /// # Errors
     /// Fails if the repository does. What should stay is unharmed even then.
     pub fn prune(&self, keep: Duration, now: Moment) -> io::Result<usize> {
         let catalog = self.catalog()?;
         let backups = &catalog.usable;
-        let Some(last) = backups.iter().rfind(|it| !it.description.is_partial) else {
+        let Some(last) = backups.iter().rfind(|it| it.is_good()) else {
             return Ok(0);
         };
         // If backups have stopped, or one of two clocks is wrong, that keeps more.
         let cutoff = time(last).min(now).before(keep);
         let (old, young) = backups.split_at(backups.partition_point(|it| time(it) < cutoff));
         let mut wanted = Vec::from_iter(young);
-        wanted.extend(old.iter().rfind(|backup| !backup.description.is_partial));
+        wanted.extend(old.iter().rfind(|backup| backup.is_good()));
         // An ordinary backup may lie between the cutoff and the base that leads to it.
         if let Some(base) = old.iter().rfind(|backup| backup.description.mark.is_some())
             && !wanted.contains(&base)

@@ -1,6 +1,6 @@
 //! The moments that a repository can restore, and what it needs for one. This reads no object.
 
-use super::backups::Backup;
+use super::backups::{Backup, CLOCK_ERROR};
 use crate::change::{Mark, Moment};
 
 /// The changes of one history after a position, up to a mark.
@@ -88,9 +88,10 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    /// Returns the end of the last segment, whether or not a base leads to it.
-    pub fn last_change(&self) -> Option<Moment> {
-        self.segments.iter().map(|segment| segment.end.time).max()
+    /// Returns the end of the last segment that is not in the future, even if no base leads to it.
+    pub fn last_change(&self, now: Moment) -> Option<Moment> {
+        let ends = self.segments.iter().map(|segment| segment.end.time);
+        ends.filter(|end| end.since(now) <= CLOCK_ERROR).max()
     }
 
     /// Follows segments from a mark until it has passed a moment, or meets a gap.

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::repository::Location;
+use crate::repository::store::MARKER;
 use crate::{Format, Writer};
 
 fn archive(rows: &[Vec<u8>]) -> Vec<u8> {
@@ -69,7 +70,7 @@ fn a_changed_missing_or_moved_object_is_noticed_and_the_next_backup_is_whole() {
         store(&repository, &bytes, hour(0)).unwrap();
         assert!(store(&repository, &bytes, hour(1)).unwrap().parent.is_some());
         let intact = memory.objects().clone();
-        let names = Vec::from_iter(intact.named.keys());
+        let names = Vec::from_iter(intact.named.keys().filter(|name| *name != MARKER));
         for (index, name) in names.iter().enumerate() {
             let mut flipped = intact.named[*name].clone();
             *flipped.last_mut().unwrap() ^= 1;
@@ -135,7 +136,11 @@ fn an_upload_or_a_clean_up_that_stops_anywhere_harms_no_other_backup() {
 fn a_clean_up_keeps_the_last_complete_backup_and_removes_uploads_that_were_given_up() {
     let (repository, memory) = repository(key(), 1000);
     store(&repository, b"complete", hour(0)).unwrap();
-    let description = Description { is_partial: true, time: hour(100), ..Description::default() };
+    let description = Description {
+        warnings: vec!["it lacks a file".into()],
+        time: hour(100),
+        ..Description::default()
+    };
     repository.store(&file_with(b"partial"), description, ANY_AGE, drop).unwrap();
     let [old, running] =
         ["20000101T000000Z", "20010909T000000Z"].map(|it| format!("backups/{it}-1/data"));
@@ -143,6 +148,31 @@ fn a_clean_up_keeps_the_last_complete_backup_and_removes_uploads_that_were_given
     assert_eq!(repository.prune(HOUR, hour(1_000_000)).unwrap(), 0);
     assert_eq!(fetch(&repository, Some(hour(0))).unwrap(), b"complete");
     assert!(memory.get(&old).is_err() && memory.get(&running).is_ok());
+}
+
+#[test]
+fn a_backup_from_the_future_or_of_another_scope_never_becomes_the_last() {
+    let (repository, memory) = repository(key(), 1000);
+    store(&repository, b"future", hour(1_000_000)).unwrap();
+    store(&repository, b"present", hour(0)).unwrap();
+    assert!(fetch(&repository, None).unwrap_err().to_string().contains("in the future"));
+    let part = Description { scope: "--path=/logs".into(), ..Description::default() };
+    let refusal = repository.store(&file_with(b"logs"), part, ANY_AGE, drop).unwrap_err();
+    assert!(refusal.to_string().contains("--path=/logs"), "{refusal}");
+
+    memory.objects().named.remove(MARKER);
+    assert!(store(&repository, b"expired", hour(1)).is_err());
+}
+
+#[test]
+fn a_backup_is_not_good_from_a_failed_verification_until_one_succeeds() {
+    let (repository, _) = repository(key(), 1000);
+    store(&repository, b"doubtful", hour(0)).unwrap();
+    let backup = || repository.catalog().unwrap().usable.remove(0);
+    for has_passed in [false, false, true, true] {
+        repository.note_verdict(&backup(), has_passed).unwrap();
+        assert_eq!(backup().is_good(), has_passed);
+    }
 }
 
 #[test]

@@ -99,6 +99,11 @@ fn a_gap_is_named_and_no_other_history_or_forged_name_fills_it() {
     assert_eq!(restore(&repository, None).unwrap(), 14);
     let why = restore(&repository, Some(hour(3))).unwrap_err().to_string();
     assert!(why.contains(&format!("between {} and {}", hour(2), hour(5))), "{why}");
+
+    repository.check_history(&repository.catalog().unwrap()).unwrap();
+    store_base(&repository, Mark::new(HISTORY + 2, 0, hour(8)));
+    let why = repository.check_history(&repository.catalog().unwrap()).unwrap_err().to_string();
+    assert!(why.contains(&format!("--at {} for the earlier", hour(7))), "{why}");
 }
 
 #[test]

@@ -74,6 +74,7 @@ fn repository(key: Key, block_bytes: usize) -> (Repository, Arc<Memory>) {
     let memory = Arc::new(Memory::default());
     let mut repository = Repository::new(memory.clone(), key);
     repository.block_bytes = block_bytes;
+    repository.create("queue").unwrap();
     (repository, memory)
 }
 

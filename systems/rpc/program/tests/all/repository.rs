@@ -66,13 +66,16 @@ fn a_backup_is_good_only_if_it_is_intact_and_a_node_restores_it() {
     let with_key = format!("{place} --encryption-key-file {key}");
     let back_up = format!("backup {from} --repository {with_key}");
     assert!(run(&format!("{back_up} --verify")).0);
-    refuses(&format!("{back_up} --verify --node-flag --absent"), "a node cannot restore it");
+    refuses(&format!("{back_up} --verify --node-flag --absent"), "unexpected argument");
+    let broken_node = format!("{back_up} --verify --node-flag --peer-token-file={key}.absent");
+    refuses(&broken_node, "a node cannot restore it");
     refuses(&format!("{back_up} --continuous"), "no continuous backups");
     refuses(&format!("{back_up} file"), "cannot be used with");
     refuses(&format!("repository list {place}"), "it is encrypted");
     refuses(&format!("restore --repository {with_key} --at 2001-01-01T00:00Z"), "before its first");
 
     let [first, last] = &backups(&with_key)[..] else { panic!("Two backups were taken.") };
+    assert_eq!([first, last].map(|it| it["warnings"][0].is_string()), [false, true]);
     let fetch = format!("repository fetch {with_key} {place}.fetched --at");
     assert!(run(&format!("{fetch} {}", first["time"].as_str().unwrap())).0);
     let [file, fetched] = ["file", "fetched"].map(|it| fs::read(format!("{place}.{it}")).unwrap());
