@@ -70,6 +70,11 @@ impl Summary {
         if is_complete { Ok(()) } else { Err(Failure::verdict(UNKNOWN)) }
     }
 
+    /// Returns the moment of the backup's state, if its system has said that.
+    pub(crate) fn time(&self) -> Option<archive::Moment> {
+        self.fields.get("time")?.as_str()?.parse().ok()
+    }
+
     /// Returns the fields of its JSON.
     pub(crate) fn into_fields(self, system: &str, file: &str) -> Map<String, Value> {
         let Summary { warnings, omission, mut fields, .. } = self;

@@ -28,6 +28,8 @@ pub trait Service: Subcommand {
     const HAS_LAB: bool = true;
     /// The replay of its continuous backups, if it has them.
     const REPLAY: Option<Replay> = None;
+    /// The long name of the switch that founds a cluster in a second mode, if it has one.
+    const SECOND_MODE: Option<&'static str> = None;
 
     /// Returns what `--version` prints after the name of the program.
     fn version() -> String;
@@ -113,6 +115,7 @@ fn run<S: Service>(matches: &ArgMatches) -> Result<(), Failure> {
         system: S::SERVERS.system(),
         program: &command_line::<S>(),
         replay: S::REPLAY,
+        second_mode: S::SECOND_MODE,
         feed: &|| read::<Program<S>>(matches)?.command.into_feed(),
     };
     if let Some(result) = host.run(name, given) {

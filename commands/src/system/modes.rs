@@ -65,6 +65,7 @@ impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
     const ABOUT: &'static str = S::ABOUT;
     const HAS_LAB: bool = S::HAS_LAB;
     const REPLAY: Option<Replay> = C::REPLAY;
+    const SECOND_MODE: Option<&'static str> = Some(T::FLAG);
 
     fn version() -> String {
         Command::<S, C>::version()

@@ -75,7 +75,7 @@ impl FromStr for Moment {
 
     /// Reads the notation of RFC 3339 or of PostgreSQL.
     fn from_str(text: &str) -> Result<Moment, &'static str> {
-        let time = text.trim().parse::<jiff::Timestamp>().ok();
+        let time = text.trim().replace(" UTC", "Z").parse::<jiff::Timestamp>().ok();
         time.and_then(|time| time.as_microsecond().try_into().ok()).map(Moment).ok_or(
             "write a date and a time with its zone, such as 2027-03-01T14:30:05Z or \
              '2027-03-01 15:30:05.25+01'",

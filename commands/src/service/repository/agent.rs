@@ -24,7 +24,7 @@ use super::shipping::{Shipping, UPLOAD_INTERVAL};
 use super::vault::Vault;
 use crate::backup::{Feed, Summary, check_interrupt};
 use crate::cluster::top::bytes;
-use crate::failure::Failure;
+use crate::failure::{Failure, UNKNOWN};
 use crate::print::{print_notice, print_or_continue};
 use crate::program::asks_for_json;
 use crate::service::lifetime::Lifetime;
@@ -37,6 +37,9 @@ const TICK: Duration = Duration::from_millis(100);
 const LOOK_INTERVAL: Duration = Duration::from_mins(5);
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), LOOK_INTERVAL);
+
+/// The time in which a stop must end. Kubernetes kills a process after 30 s.
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The age at which a backup that is not good is replaced, whatever the schedule says.
 const RETAKE_INTERVAL: Duration = Duration::from_hours(1);
@@ -74,10 +77,8 @@ impl Agent<'_> {
         }
         let lifetime = Lifetime::begin(false)?;
         lifetime.report_ready();
-        thread::spawn(move || {
-            lifetime.block_until_stop();
-            interrupt().store(true, Ordering::Relaxed);
-        });
+        let stopping = status.clone();
+        thread::spawn(move || stop_in_time(lifetime, &stopping));
         let vault = &loop {
             match open() {
                 Err(why) if why.kind() == ErrorKind::NotConnected && flags.interval().is_some() => {
@@ -202,7 +203,9 @@ impl Agent<'_> {
         let summary = match self.source {
             Source::Command(child) => {
                 description.scope = child.scope();
-                child.back_up(&scratch)?
+                let summary = child.back_up(&scratch)?;
+                description.time = summary.time().unwrap_or(description.time);
+                summary
             }
             Source::Feed(feed) => {
                 feed.save_base(&File::create_new(scratch.backup())?, &mut |mark| {
@@ -263,7 +266,7 @@ impl Agent<'_> {
             ));
             return;
         }
-        let mut fields = summary.into_fields(self.vault.system, &self.vault.name());
+        let mut fields = summary.into_fields(self.vault.traits.system, &self.vault.name());
         fields.insert("backup".into(), list::describe(backup));
         print_or_continue(serde_json::Value::from(fields));
     }
@@ -273,6 +276,17 @@ impl Agent<'_> {
             lock(&self.status).note(job, result.err().map(|why| why.to_string()));
         }
     }
+}
+
+/// Passes a request to stop on to all threads, and ends the process if they hang.
+fn stop_in_time(lifetime: Lifetime, status: &Mutex<Status>) {
+    lifetime.block_until_stop();
+    interrupt().store(true, Ordering::Relaxed);
+    thread::sleep(STOP_TIMEOUT);
+    let last = lock(status).last_change;
+    let loss = last.map(|time| format!(". It may have no moment after {time}")).unwrap_or_default();
+    print_notice(format_args!("the repository or the cluster does not answer{loss}"));
+    std::process::exit(UNKNOWN.into());
 }
 
 fn is_stopping() -> bool {

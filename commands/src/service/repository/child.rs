@@ -129,7 +129,8 @@ impl Child {
         let mut arguments =
             ["restore", "--json", "--step-timeout", &timeout].map(Into::into).to_vec();
         arguments.extend(["--backup".into(), scratch.unpack()?.into()]);
-        arguments.extend(["--data".into(), scratch.path("node").into()]);
+        let data = tempfile::tempdir_in(scratch.path(""))?;
+        arguments.extend(["--data".into(), data.path().into()]);
         arguments.extend(node_flags.iter().map(Into::into));
         let outcome = self.run(scratch, &arguments, Some(&scratch.path("log")))?;
         if outcome.code == 0 {

@@ -14,16 +14,20 @@ use crate::program::asks_for_json;
 pub fn print(vault: &Vault) -> Result<(), Failure> {
     let catalog = vault.repository.catalog().map_err(|why| vault.fail(why))?;
     let windows = vault.repository.windows(&catalog.usable).map_err(|why| vault.fail(why))?;
-    catalog.broken.values().for_each(|why| print_notice(format_args!("WARNING: {why}")));
+    let mut warnings = Vec::from_iter(catalog.broken.values().cloned());
+    if !windows.is_empty() && warnings.is_empty() {
+        warnings.extend(vault.repository.plan(&catalog, None).err().map(|why| why.to_string()));
+    }
+    warnings.iter().for_each(|why| print_notice(format_args!("WARNING: {why}")));
     if asks_for_json() {
         let good = catalog.usable.iter().rfind(|backup| backup.is_good());
         let window = |it: &Window| json!({ "from": it.from.to_string(), "to": it.to.to_string() });
         return print_json(&json!({
-            "system": vault.system,
+            "system": vault.traits.system,
             "backups": Vec::from_iter(catalog.usable.iter().map(describe)),
             "windows": Vec::from_iter(windows.iter().map(window)),
             "age_seconds": good.map(|it| Moment::now().since(it.description.time).as_secs()),
-            "warnings": Vec::from_iter(catalog.broken.values()),
+            "warnings": warnings,
         }));
     }
     let mut table = Table::new([

@@ -25,7 +25,7 @@ use self::child::Child;
 pub use self::flags::add_flags;
 use self::flags::{Action, BACKUP, FetchFlags, Place, REPOSITORY, RESTORE, SaveFlags};
 use self::scratch::Scratch;
-use self::vault::Vault;
+use self::vault::{Traits, Vault};
 use crate::backup::{Feed, Replay, Summary};
 use crate::failure::Failure;
 use crate::file::{self, BackupFile};
@@ -40,6 +40,8 @@ pub struct Host<'a> {
     pub program: &'a Command,
     /// The replay of its continuous backups.
     pub replay: Option<Replay>,
+    /// The switch of its second mode.
+    pub second_mode: Option<&'static str>,
     /// Returns the feed that the arguments name, if it has a replay.
     pub feed: &'a dyn Fn() -> Result<Box<dyn Feed>, Failure>,
 }
@@ -79,7 +81,7 @@ impl Host<'_> {
         };
         let place = Place { location, key: flags.key.clone() };
         self.check_node_flags(&flags.node_flags)?;
-        let open = || Vault::open_or_create(&place, self.system, self.replay);
+        let open = || Vault::open_or_create(&place, self.traits());
         Agent::run(self.system, &open, &source, &flags).map(Some)
     }
 
@@ -94,11 +96,15 @@ impl Host<'_> {
             return pipes::restore(&child()?, file).map(Some);
         };
         let child = child()?;
-        let vault = Vault::open(&Place { location, key: flags.key }, self.system, self.replay)?;
+        let vault = Vault::open(&Place { location, key: flags.key }, self.traits())?;
         let scratch = Scratch::new()?;
         let at = vault.fetch(flags.at, &scratch.backup()).map_err(|why| vault.fail(why))?;
         print_notice(format_args!("fetched the state of {at}"));
         child.restore(&scratch, &vault.name(), Some(at)).map(Some)
+    }
+
+    fn traits(&self) -> Traits {
+        Traits { system: self.system, replay: self.replay, second_mode: self.second_mode }
     }
 
     /// Checks the flags of the temporary node, which `drill` starts.
@@ -113,7 +119,7 @@ impl Host<'_> {
     }
 
     fn act(&self, action: Action) -> Result<(), Failure> {
-        let open = |place| Vault::open(place, self.system, self.replay);
+        let open = |place| Vault::open(place, self.traits());
         match &action {
             Action::List { place, .. } => list::print(&open(place)?),
             Action::Verify { place, at, node_flags, .. } => {

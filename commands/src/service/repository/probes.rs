@@ -17,6 +17,9 @@ use crate::failure::Failure;
 use crate::print::print_notice;
 use crate::program::runtime;
 
+/// The age at which changes are late, as in `deploy/alerts.yaml`.
+const LATE: Duration = Duration::from_secs(30);
+
 /// A job that is repeated.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Job {
@@ -58,9 +61,18 @@ impl Status {
             return;
         };
         let sentence = format!("{what} has failed: {why}");
-        if self.failures.insert(job, sentence.clone()).is_none() || job == Job::BackUp {
-            print_notice(format_args!("{sentence}. It is tried again"));
+        if self.failures.insert(job, sentence).is_none() || job == Job::BackUp {
+            print_notice(format_args!("{what} has failed, and is tried again: {why}"));
         }
+    }
+
+    /// Returns a failure, or says that changes are late. A server that hangs causes no error soon.
+    fn problem(&self) -> Option<String> {
+        if let Some(failure) = self.failures.values().next() {
+            return Some(failure.clone());
+        }
+        let last = self.last_change?;
+        (Moment::now().since(last) > LATE).then(|| format!("no moment after {last} is stored"))
     }
 
     fn metrics(&self, system: &str) -> Metrics {
@@ -92,7 +104,7 @@ pub fn listen(
     let measured = status.clone();
     let serving = admin::serve_probes(
         port,
-        move || lock(&judged).failures.values().next().cloned().map(Problem::Impaired),
+        move || lock(&judged).problem().map(Problem::Impaired),
         move || lock(&measured).metrics(system),
     );
     thread::spawn(move || runtime.block_on(serving));

@@ -1,8 +1,7 @@
 //! The repository of one system, as commands use it.
 
-use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, Read, Seek};
+use std::io::{self, ErrorKind, Read, Seek};
 use std::path::Path;
 
 use archive::Moment;
@@ -17,43 +16,45 @@ use crate::failure::Failure;
 use crate::file;
 use crate::print::print_notice;
 
+/// What a repository must know about its system.
+#[derive(Clone, Copy)]
+pub struct Traits {
+    pub system: &'static str,
+    pub replay: Option<Replay>,
+    pub second_mode: Option<&'static str>,
+}
+
 /// An open repository, with what turns its content into backups of a system.
 pub struct Vault {
     /// It shows no progress, and goes on after a signal.
     pub repository: Repository,
-    pub system: &'static str,
+    pub traits: Traits,
     location: Location,
-    replay: Option<Replay>,
     drill: Child,
 }
 
 type Open = fn(&Location, &str, Key) -> io::Result<Repository>;
 
 impl Vault {
-    pub fn open(
-        place: &Place,
-        system: &'static str,
-        replay: Option<Replay>,
-    ) -> Result<Vault, Failure> {
-        Vault::new(place, system, replay, Repository::open)
-            .map_err(|it| Failure::new(it.to_string()))
+    pub fn open(place: &Place, traits: Traits) -> Result<Vault, Failure> {
+        Vault::new(place, traits, Repository::open).map_err(|why| Failure::new(why.to_string()))
     }
 
     /// Opens or creates a repository. The error is `NotConnected` if a later attempt may succeed.
-    pub fn open_or_create(
-        place: &Place,
-        system: &'static str,
-        replay: Option<Replay>,
-    ) -> io::Result<Vault> {
-        Vault::new(place, system, replay, Repository::open_or_create)
+    pub fn open_or_create(place: &Place, traits: Traits) -> io::Result<Vault> {
+        Vault::new(place, traits, Repository::open_or_create)
     }
 
     pub fn name(&self) -> String {
         self.location.to_string()
     }
 
-    /// Returns an error about the repository.
-    pub fn fail(&self, why: impl Display) -> Failure {
+    /// Returns the failure of a command that only reads the repository.
+    pub fn fail(&self, why: io::Error) -> Failure {
+        if why.kind() == ErrorKind::StorageFull {
+            let directory = std::env::temp_dir();
+            return file::fail(&directory, format!("{why}. Set TMPDIR to a place with more room"));
+        }
         Failure::new(format!("{}: {why}", self.location))
     }
 
@@ -90,7 +91,7 @@ impl Vault {
         let plan = repository.plan(&catalog, at)?;
         let restored = self.carry_out(&repository, &catalog, &plan, &scratch.backup());
         drop(repository);
-        let restored = restored.and_then(|()| self.drill.try_restore(&scratch, node_flags));
+        let restored = restored.and_then(|()| self.try_modes(&scratch, node_flags));
         check_interrupt()?;
         // A reader of the repository may have no right to write.
         _ = self.repository.note_verdict(&plan.backup, restored.is_ok());
@@ -100,21 +101,27 @@ impl Vault {
         Ok(summary.worded(|read| format!("{read}A new node has restored the state of {at}.")))
     }
 
-    fn new(
-        place: &Place,
-        system: &'static str,
-        replay: Option<Replay>,
-        open: Open,
-    ) -> io::Result<Vault> {
+    fn new(place: &Place, traits: Traits, open: Open) -> io::Result<Vault> {
         let mut key = Key::NONE;
         if let Some(path) = &place.key.encryption_key_file {
             key = read_key(path).map_err(|why| file::fail(path, why))?;
         }
         let location = place.location.clone();
-        let repository = open(&location, system, key);
+        let repository = open(&location, traits.system, key);
         let repository =
             repository.map_err(|why| io::Error::new(why.kind(), format!("{location}: {why}")))?;
-        Ok(Vault { repository, system, location, replay, drill: Child::new(system, "drill")? })
+        Ok(Vault { repository, traits, location, drill: Child::new(traits.system, "drill")? })
+    }
+
+    /// Restores a backup in either mode, because it does not say which one has written it.
+    fn try_modes(&self, scratch: &Scratch, node_flags: &[String]) -> io::Result<()> {
+        let first = self.drill.try_restore(scratch, node_flags);
+        match self.traits.second_mode.map(|mode| format!("--{mode}")) {
+            Some(switch) if first.is_err() && !node_flags.contains(&switch) => {
+                self.drill.try_restore(scratch, &[node_flags, &[switch]].concat())
+            }
+            _ => first,
+        }
     }
 
     fn carry_out(
@@ -128,7 +135,8 @@ impl Vault {
             let file = File::create_new(output)?;
             return repository.fetch(&catalog.usable, &plan.backup, &file);
         }
-        let replay = self.replay.ok_or_else(|| io::Error::other("it needs a later release"))?;
+        let replay =
+            self.traits.replay.ok_or_else(|| io::Error::other("it needs a later release"))?;
         let mut base = tempfile::tempfile()?;
         repository.fetch(&catalog.usable, &plan.backup, &base)?;
         base.rewind()?;

@@ -185,7 +185,8 @@ impl Repository {
             return Ok(plan);
         }
         let timeline = self.timeline(backups)?;
-        timeline.plan(at).ok_or_else(|| io::Error::other(describe_gap(&timeline.windows(), at)))
+        let gap = || describe_gap(&timeline.windows(), timeline.last_change(Moment::now()), at);
+        timeline.plan(at).ok_or_else(|| io::Error::other(gap()))
     }
 
     /// Checks that the last base continues the one before it. Otherwise it may be that of the empty
@@ -257,7 +258,7 @@ impl Changes<'_> {
             let Some(segment) = self.segments.next() else { return Ok(None) };
             if !segment.is_empty {
                 let mut file = tempfile()?;
-                self.repository.read(&self.repository.name_of(segment), &file)?;
+                self.repository.read(&self.repository.name_of(segment), &file).map_err(advise)?;
                 file.rewind()?;
                 self.open = Some((BufReader::new(file), self.reached));
             }
@@ -275,6 +276,14 @@ pub fn hour_of(time: Moment) -> String {
 /// from different clocks.
 pub fn earliest_use(base: Mark) -> Moment {
     base.time.before(CLOCK_ERROR)
+}
+
+fn advise(why: io::Error) -> io::Error {
+    if why.kind() != io::ErrorKind::InvalidData {
+        return why;
+    }
+    let advice = "Move it away: another copy of its changes then counts, or the gap is named";
+    io::Error::new(why.kind(), format!("{why}. {advice}"))
 }
 
 fn last_moment(catalog: &Catalog, timeline: &Timeline) -> io::Result<Moment> {

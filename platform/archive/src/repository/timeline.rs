@@ -113,13 +113,16 @@ impl<'a> Timeline<'a> {
 }
 
 /// Says which moments near one that is in no window can be restored.
-pub fn describe_gap(windows: &[Window], at: Moment) -> String {
+pub fn describe_gap(windows: &[Window], last_change: Option<Moment>, at: Moment) -> String {
     let before = windows.iter().map(|window| window.to).filter(|to| *to < at).max();
     let after = windows.iter().map(|window| window.from).find(|from| *from > at);
     match (before, after) {
         (Some(before), Some(after)) => format!(
             "{at} is in a gap: it has no moment between {before} and {after}. Give one of these two"
         ),
+        (Some(last), None) if last_change > Some(last) => {
+            format!("{at} is in a gap that begins at {last}: later changes continue no backup")
+        }
         (Some(last), None) => format!("{at} is after its last moment, {last}"),
         (None, Some(first)) => format!("{at} is before its first moment, {first}"),
         (None, None) => "it has no backup".into(),

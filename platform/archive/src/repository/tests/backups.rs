@@ -211,5 +211,6 @@ fn locations_and_times_are_read_as_people_write_them() {
     }
     let time = "2027-03-01 15:30:05.25+01".parse::<Moment>().unwrap();
     assert_eq!(time.to_string(), "2027-03-01T14:30:05.25Z");
+    assert_eq!("2027-03-01 14:30:05.25 UTC".parse(), Ok(time));
     assert!("2027-03-01 15:30:05".parse::<Moment>().is_err());
 }

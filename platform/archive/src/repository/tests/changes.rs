@@ -95,6 +95,8 @@ fn a_gap_is_named_and_no_other_history_or_forged_name_fills_it() {
 
     let why = restore(&repository, None).unwrap_err().to_string();
     assert!(why.contains("follow a gap") && why.ends_with(&hour(2).to_string()), "{why}");
+    let why = restore(&repository, Some(hour(6))).unwrap_err().to_string();
+    assert!(why.contains(&format!("gap that begins at {}", hour(2))), "{why}");
     store_base(&repository, mark(10));
     assert_eq!(restore(&repository, None).unwrap(), 14);
     let why = restore(&repository, Some(hour(3))).unwrap_err().to_string();

@@ -176,3 +176,19 @@ fn restore_without_the_right_to_add_siblings(file: &Path, target: &Single) {
     client.expect(&[("getrange big -1 -1", "2"), ("expiretime big", "9000000000")]);
     assert!(code == 2 && text.contains("lack their siblings") && text.contains("big"), "{text}");
 }
+
+#[test]
+fn a_backup_with_a_stream_passes_its_verification() {
+    let top = tempfile::tempdir().unwrap();
+    let node = Single::with_usual_timers(&top.path().join("data"), CONSISTENT);
+    node.connect().expect(&[("xadd events 1-1 a b", "1-1")]);
+    let flags = format!("--endpoints=127.0.0.1:{}", node.port);
+    testkit::check_pipe_and_repository(PROGRAM, &flags, ("keys", &1.into()));
+}
+
+#[test]
+fn the_drill_undoes_a_mistake_in_a_consistent_cluster() {
+    let installed = testkit::Installation::new(PROGRAM, "synod-dynamo");
+    let (code, text) = installed.run(&["drill", "undo", "--consistent", "--writes=3"]);
+    assert!(code == Some(0) && text.contains("1 passed"), "{text}");
+}

@@ -90,7 +90,7 @@ fn outlast_outage(store: &Store, server: &mut Seaweed) -> Result<(String, u64)> 
         ensure!(list.contains("Every moment"), "no change is stored: {list}");
         Ok(())
     })?;
-    server.process.take().context("the server runs")?.terminate()?;
+    server.process.take().context("the server runs")?.kill();
     store.write(&[KEYS], 0)?;
     let revision = Endpoint(store.cluster.ports[0]).header("revision")?;
     let at = command("date", "-u +%FT%T.%6NZ").read()?.trim().to_string();
