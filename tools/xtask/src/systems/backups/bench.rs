@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::clusters::{Kind, Store, scramble};
@@ -21,9 +21,6 @@ const MIB: f64 = (1 << 20) as f64;
 
 /// The time in which a backup must end.
 const TIMEOUT: Duration = Duration::from_mins(15);
-
-/// The time for which the age of the last stored change is watched after a node has failed.
-const FAILOVER_WATCH: Duration = Duration::from_secs(8);
 
 const AGE: &str = "synod_backup_changes_age_seconds ";
 
@@ -49,31 +46,24 @@ impl Kind {
     pub fn measure_continuous(self, round: &Round, samples: &mut Samples) -> Result<()> {
         for contender in &round.contenders {
             let mut add = |figure, value| samples.add(contender.name, "64 clients", figure, value);
+            // Each rate has a new cluster, because a store slows down as it grows.
+            let without = write_rate(&Store::start(self, &contender.program)?, round)?;
             let mut store = Store::start(self, &contender.program)?;
-            let top = tempfile::tempdir()?;
-            let before = write_rate(&store, round)?;
-            let agent = Agent::start(&store, &top.path().join("measured"), "")?;
+            let repository = tempfile::tempdir()?;
+            let mut agent = Agent::start(&store, repository.path(), "")?;
             let cpu = agent.process.cpu_seconds()?;
             let began = Instant::now();
             let with = write_rate(&store, round)?;
             let cores = (agent.process.cpu_seconds()? - cpu) / began.elapsed().as_secs_f64();
-            drop(agent);
-            // A store slows down as it grows, so it is measured before and afterwards.
-            let without = before.midpoint(write_rate(&store, round)?);
             add("writes/s without a backup", without);
             add("writes/s with one", with);
             add("with one, % of without", 100.0 * with / without);
             add("% of a core for the backup", 100.0 * cores);
 
-            let mut agent = Agent::start(&store, &top.path().join("failover"), "")?;
             let mut oldest: f64 = 0.0;
             for node in 0..store.cluster.nodes.len() {
                 store.cluster.nodes[node].kill();
-                let began = Instant::now();
-                while began.elapsed() < FAILOVER_WATCH {
-                    oldest = oldest.max(agent.age()?);
-                    agent.process.keep_running(Duration::from_millis(100))?;
-                }
+                oldest = oldest.max(agent.catch_up()?);
                 store.cluster.restart(&[node])?;
             }
             add("whole seconds behind while each node fails, at most", oldest);
@@ -99,11 +89,9 @@ impl Kind {
 fn measure_increment(store: &Store, keys: u64, add: &mut dyn FnMut(&str, f64)) -> Result<()> {
     let top = tempfile::tempdir()?;
     let [plain, continuous] = ["plain", "continuous"].map(|name| top.path().join(name));
-    let began = Instant::now();
     back_up(store, &plain)?;
     let whole = size(&plain)?;
     add("full backup, MiB", whole / MIB);
-    add("full backup, seconds", began.elapsed().as_secs_f64());
 
     let mut agent = Agent::start(store, &continuous, "")?;
     let base = size(&continuous.join("backups"))?;
@@ -111,14 +99,12 @@ fn measure_increment(store: &Store, keys: u64, add: &mut dyn FnMut(&str, f64)) -
     changed.sort_by_cached_key(|key| scramble(key));
     store.write(&changed[..keys as usize / 100], keys)?;
     let peak = agent.process.take_peak_mib()?;
-    // It stores the last changes when it stops.
+    agent.catch_up()?;
     agent.process.stop()?;
     add("continuous changes, %", 100.0 * size(&continuous.join("changes"))? / base);
 
-    let began = Instant::now();
     let memory = back_up(store, &plain)?;
     add("increment, %", 100.0 * (size(&plain)? - whole) / whole);
-    add("increment, seconds", began.elapsed().as_secs_f64());
     add("increment, peak MiB", memory);
 
     let agent = Agent::start(store, &continuous, "--every=1s")?;
@@ -142,8 +128,17 @@ impl Agent {
         Ok(Agent { process, admin })
     }
 
-    fn age(&self) -> Result<f64> {
-        figure(&get_from(self.admin, "/metrics")?, AGE)
+    /// Waits until the repository has a later moment than the present one. Returns the greatest age
+    /// that its last moment has had meanwhile, in whole seconds.
+    fn catch_up(&mut self) -> Result<f64> {
+        let began = Instant::now();
+        let mut oldest: f64 = 0.0;
+        self.process.wait_for(TIMEOUT, || {
+            let age = figure(&get_from(self.admin, "/metrics")?, AGE)?;
+            oldest = oldest.max(age);
+            ensure!(age + 1.0 <= began.elapsed().as_secs_f64(), "it is {age} s behind");
+            Ok(oldest)
+        })
     }
 }
 
