@@ -138,7 +138,7 @@ impl Agent<'_> {
                 lock(&self.status).last_change = Some(time);
             }
             if matches!(uploaded, Ok(false)) {
-                thread::sleep(TICK);
+                thread::park_timeout(TICK);
                 continue;
             }
             self.note(Job::StoreChanges, uploaded.map(drop));
@@ -282,7 +282,7 @@ impl Agent<'_> {
 fn stop_in_time(lifetime: Lifetime, status: &Mutex<Status>) {
     lifetime.block_until_stop();
     interrupt().store(true, Ordering::Relaxed);
-    thread::sleep(STOP_TIMEOUT);
+    thread::park_timeout(STOP_TIMEOUT);
     let last = lock(status).last_change;
     let loss = last.map(|time| format!(". It may have no moment after {time}")).unwrap_or_default();
     print_notice(format_args!("the repository or the cluster does not answer{loss}"));
@@ -297,6 +297,6 @@ fn is_stopping() -> bool {
 fn pause(time: Duration, has_work: impl Fn() -> bool) {
     let began = Instant::now();
     while began.elapsed() < time && !is_stopping() && !has_work() {
-        thread::sleep(TICK.min(time.saturating_sub(began.elapsed())));
+        thread::park_timeout(TICK.min(time.saturating_sub(began.elapsed())));
     }
 }

@@ -165,7 +165,7 @@ impl Child {
                 child.wait()?;
                 return Err(stopped);
             }
-            thread::sleep(POLL_INTERVAL);
+            thread::park_timeout(POLL_INTERVAL);
         };
         let code = status.code().and_then(|code| code.try_into().ok()).unwrap_or(UNKNOWN);
         Ok(Outcome { code, output: fs::read_to_string(output)? })

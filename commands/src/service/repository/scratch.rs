@@ -1,4 +1,4 @@
-//! A private temporary directory with one backup. A backup that is a directory travels as a tar file.
+//! A private temporary directory with one backup. A backup that is a directory travels in tar.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};

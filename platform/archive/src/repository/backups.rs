@@ -80,7 +80,7 @@ pub enum Increments {
 pub struct Catalog {
     /// Those whose chains are whole, oldest first.
     pub usable: Vec<Backup>,
-    /// Those with a damaged manifest, without their parent, or from the future: each name with a sentence.
+    /// The names of those that are damaged, lack their parent or are from the future, and why.
     pub broken: BTreeMap<String, String>,
     /// The names of those without a manifest.
     pub(super) unfinished: Vec<String>,

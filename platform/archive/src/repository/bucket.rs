@@ -84,7 +84,7 @@ impl Bucket {
             match (self.attempt(method, url, body), pauses.next()) {
                 (Ok(body), _) => return Ok(body),
                 (Err(Failed::ForGood(why)), _) => return Err(why),
-                (Err(Failed::ForNow(_)), Some(pause)) => thread::sleep(pause),
+                (Err(Failed::ForNow(_)), Some(pause)) => thread::park_timeout(pause),
                 (Err(Failed::ForNow(why)), None) => {
                     let server = self.bucket.base_url().origin().ascii_serialization();
                     return Err(io::Error::new(

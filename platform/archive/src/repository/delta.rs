@@ -26,8 +26,8 @@ const BLOCK_BYTES: u64 = 1 << 20;
 /// The bytes of the old file that are read at once.
 const CACHE_BYTES: u64 = 16 << 10;
 
-/// New bytes, and then bytes of the old file. A difference has a list of steps for each block, after
-/// its length in four little-endian bytes.
+/// New bytes, and then bytes of the old file. A difference has a list of steps for each block,
+/// after its length in four little-endian bytes.
 #[derive(Serialize, Deserialize)]
 struct Step<'a> {
     new: &'a [u8],

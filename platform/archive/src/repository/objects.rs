@@ -52,7 +52,7 @@ pub(super) struct Marker {
     key: Option<String>,
 }
 
-/// What the object with the plain name has: the end of the content, after that many further objects.
+/// The object with the plain name: the end of the content, after that many further objects.
 #[derive(Serialize, Deserialize)]
 struct Head<'a> {
     blocks: u64,

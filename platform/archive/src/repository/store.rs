@@ -18,7 +18,7 @@ pub trait Store: Send + Sync {
     /// Returns an object, or the error `NotFound`.
     fn get(&self, name: &str) -> io::Result<Vec<u8>>;
 
-    /// Returns the last parts of the names directly below a name, in order. The top has the name "".
+    /// Returns the last parts of the names directly below a name, in order. The top is "".
     fn list(&self, directory: &str) -> io::Result<Vec<String>>;
 
     /// Removes an object durably, if it exists.

@@ -1,4 +1,4 @@
-//! The checks and benchmarks of the backup repository, for the systems that have continuous backups.
+//! The checks and benchmarks of the backup repository.
 
 pub mod bench;
 mod clusters;
