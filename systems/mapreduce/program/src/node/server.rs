@@ -28,7 +28,7 @@ pub struct Port {
     pub list_nodes: ListNodes,
     pub jobs: Jobs,
     pub health: Arc<Health>,
-    /// The latest format of plans that it accepts. It is lower while the node holds an upgrade.
+    /// The latest format of plans that it admits to. It is lower while the node holds an upgrade.
     pub plan_format: u8,
 }
 
@@ -94,14 +94,6 @@ impl Port {
             && let Err(why) = check_size(submission)
         {
             return Ok(Reply::Refused(why));
-        }
-        if let Request::Submit(submission) = &request
-            && let Some(format) = submission.plan.first()
-            && *format > self.plan_format
-        {
-            return Ok(Reply::Refused(format!(
-                "the job needs plan format {format}: upgrade all nodes, without --hold-upgrade"
-            )));
         }
         (self.master)(request.into_operation().ok_or("it is no request to the master")?)
     }

@@ -196,7 +196,7 @@ fn a_cluster_that_has_returned_to_older_directories_cannot_continue_the_changes(
     let mut restart_after = |line: &str| {
         cluster.kill_all();
         assert!(Command::new("sh").args(["-c", line]).arg(&data).status().unwrap().success());
-        cluster.start().unwrap();
+        cluster.restart(0).unwrap();
         wait_until_ready(cluster.base_port());
         Client::new(&cluster.endpoint(0)).rows("UPDATE t SET id = id + 1");
     };
