@@ -60,7 +60,7 @@ pub struct LogFeed {
     reading: Mutex<Reading>,
 }
 
-/// What lasts from one read of changes to the next.
+/// The state that is kept between two reads of changes.
 #[derive(Default)]
 struct Reading {
     /// The endpoint that has last delivered changes, and the connection to it.

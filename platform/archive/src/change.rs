@@ -31,7 +31,7 @@ pub struct Change {
     pub position: u64,
     /// When it took effect. A greater position never has an earlier time.
     pub time: Moment,
-    /// What has changed.
+    /// The encoded change.
     pub bytes: Vec<u8>,
 }
 

@@ -44,7 +44,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The age at which a backup that is not good is replaced, whatever the schedule says.
 const RETAKE_INTERVAL: Duration = Duration::from_hours(1);
 
-/// Where backups come from.
+/// The source of backups.
 pub enum Source {
     /// The system's own `backup`.
     Command(Child),
@@ -52,7 +52,7 @@ pub enum Source {
     Feed(Box<dyn Feed>),
 }
 
-/// What the threads of a backup share.
+/// The state that the threads of a backup share.
 pub struct Agent<'a> {
     vault: &'a Vault,
     source: &'a Source,

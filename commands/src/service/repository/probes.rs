@@ -1,4 +1,4 @@
-//! What a backup that runs until it is stopped says about itself.
+//! The metrics and probes of a scheduled or continuous backup.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::file;
 use crate::print::print_notice;
 
-/// What a repository must know about its system.
+/// The properties of a system that its repository needs.
 #[derive(Clone, Copy)]
 pub struct Traits {
     pub system: &'static str,

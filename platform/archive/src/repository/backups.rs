@@ -28,7 +28,7 @@ const MAX_CHAIN: usize = 30;
 /// because it would pass for the last one until its time has come.
 pub const CLOCK_ERROR: Duration = Duration::from_mins(15);
 
-/// What a backup says about itself.
+/// The metadata of a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Description {
@@ -58,7 +58,7 @@ pub struct Backup {
     pub parent: Option<String>,
     /// The size of its file.
     pub bytes: u64,
-    /// What it takes in the repository.
+    /// Its size in the repository.
     pub stored_bytes: u64,
     /// The BLAKE3 digest of its file.
     pub(super) digest: String,

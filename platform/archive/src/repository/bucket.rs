@@ -41,7 +41,7 @@ enum Failed {
 }
 
 impl Bucket {
-    /// Reads the variables, and calls nobody yet.
+    /// Reads the variables. It sends no request.
     pub fn new(name: &str, prefix: &str) -> io::Result<Bucket> {
         let (Some(key), Some(secret)) =
             (variable(&["AWS_ACCESS_KEY_ID"]), variable(&["AWS_SECRET_ACCESS_KEY"]))

@@ -17,7 +17,7 @@ impl Repository {
     /// the time to `keep` before the last good backup stays, and all later ones.
     ///
     /// # Errors
-    /// Fails if the repository does. What should stay is unharmed even then.
+    /// Fails if the repository does. The retained backups are unharmed even then.
     pub fn prune(&self, keep: Duration, now: Moment) -> io::Result<usize> {
         let catalog = self.catalog()?;
         let backups = &catalog.usable;
@@ -47,7 +47,7 @@ impl Repository {
         let broken = catalog.broken.keys().filter(|name| began(name) < Some(cutoff.min(given_up)));
         unfinished.chain(broken).try_for_each(|name| self.remove(name))?;
 
-        // Without any base, the first one may still be on its way.
+        // Without any base, the first one may still be uploading.
         let bases = wanted.iter().filter_map(|backup| backup.description.mark);
         let first = bases.map(earliest_use).min().unwrap_or(given_up).min(cutoff);
         for hour in self.store.list(CHANGES)?.into_iter().filter(|hour| *hour < hour_of(first)) {
