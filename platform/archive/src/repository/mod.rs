@@ -22,7 +22,11 @@ mod bucket;
 mod changes;
 mod delta;
 mod directory;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
 mod key;
+#[cfg(any(test, feature = "fuzzing"))]
+mod memory;
 mod objects;
 mod retention;
 mod store;

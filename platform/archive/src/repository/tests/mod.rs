@@ -1,69 +1,23 @@
-//! A repository in memory whose store can fail, and helpers for its tests.
+//! Helpers for the tests of a repository in memory.
 
 mod backups;
 mod changes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, ErrorKind, Read, Seek, Write};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::io::{self, Read, Seek, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 use model::Random;
 
+use super::memory::{Memory, Objects};
 use super::store::Store;
 use super::{Backup, Description, Increments, Key, Repository};
 use crate::Moment;
 
 const HOUR: Duration = Duration::from_hours(1);
 const ANY_AGE: Increments = Increments::Within(Duration::MAX);
-
-#[derive(Default)]
-struct Memory(Mutex<Objects>);
-
-#[derive(Clone, Default)]
-struct Objects {
-    named: BTreeMap<String, Vec<u8>>,
-    /// The writes and deletes that still succeed, as if the program died after them.
-    steps_left: Option<usize>,
-}
-
-impl Memory {
-    fn objects(&self) -> MutexGuard<'_, Objects> {
-        self.0.lock().unwrap()
-    }
-
-    fn step(&self) -> io::Result<MutexGuard<'_, Objects>> {
-        let mut objects = self.objects();
-        if let Some(left) = &mut objects.steps_left {
-            *left = left.checked_sub(1).ok_or_else(|| io::Error::other("cut"))?;
-        }
-        Ok(objects)
-    }
-}
-
-impl Store for Memory {
-    fn put(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        assert!(self.step()?.named.insert(name.into(), bytes.into()).is_none(), "{name} changes");
-        Ok(())
-    }
-
-    fn get(&self, name: &str) -> io::Result<Vec<u8>> {
-        self.objects().named.get(name).cloned().ok_or(ErrorKind::NotFound.into())
-    }
-
-    fn list(&self, directory: &str) -> io::Result<Vec<String>> {
-        let objects = self.objects();
-        let below = objects.named.keys().filter_map(|it| it.strip_prefix(directory));
-        let names = below.filter_map(|rest| rest.strip_prefix('/')?.split('/').next());
-        Ok(BTreeSet::from_iter(names).into_iter().map(String::from).collect())
-    }
-
-    fn delete(&self, name: &str) -> io::Result<()> {
-        self.step()?.named.remove(name);
-        Ok(())
-    }
-}
 
 fn key() -> Key {
     Key::new(&[b'k'; 32]).unwrap()
@@ -106,4 +60,23 @@ fn fetch(repository: &Repository, at: Option<Moment>) -> io::Result<Vec<u8>> {
     file.rewind()?;
     file.read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+#[test]
+fn no_content_with_a_valid_checksum_makes_a_reader_panic() {
+    let random = &mut Random::new(1);
+    let seeds = super::fuzzing::seeds();
+    for seed in &seeds {
+        assert!(super::fuzzing::restores(seed), "{seed:?}");
+    }
+    let mut refused = 0;
+    for seed in seeds.iter().cycle().take(400) {
+        let mut input = seed.clone();
+        for _ in 0..=random.below(3) {
+            let at = 1 + random.below(input.len() as u64 - 1) as usize;
+            input[at] = [0, 0x7f, 0xff, random.bits() as u8][random.below(4) as usize];
+        }
+        refused += usize::from(!super::fuzzing::restores(&input));
+    }
+    assert!(refused > 100, "{refused}");
 }
