@@ -143,6 +143,15 @@ impl Store {
         Ok(store)
     }
 
+    /// Keeps the files such that release 4 can take them over, and give them back. The loss of the
+    /// oldest segments then goes unnoticed, as it does in that release.
+    ///
+    /// # Errors
+    /// Fails if the disk does.
+    pub fn hold_upgrade(&mut self, files: &mut impl Files) -> Result<(), Error> {
+        self.synced.hold_upgrade(files)
+    }
+
     /// Returns the index.
     pub fn index(&self) -> &Index {
         &self.index

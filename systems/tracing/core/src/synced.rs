@@ -8,6 +8,7 @@
 //! On a copy-on-write disk even that needs room, which only the deletion can make. The store then
 //! first removes the empty file `synced.exact`. Without that file, a record of a segment before all
 //! existing ones is *stale*, and shows no loss. The file returns once such records are erased.
+//! It stays away while an upgrade is held, because release 4 deletes segments and erases no record.
 //!
 //! The file `synced` is a row of slots. Each lies in one sector, so it is never torn. A slot
 //! whose checksum is wrong is free.
@@ -56,6 +57,8 @@ pub struct Slots {
     free: Vec<u64>,
     /// Whether [`EXACT_FILE`] exists.
     is_exact: bool,
+    /// Whether it must not exist.
+    holds_upgrade: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -147,13 +150,21 @@ impl Slots {
     /// Makes sure that the deletion of the oldest segment will not count as a loss.
     pub fn prepare_deletion(&mut self, files: &mut impl Files, segment: u64) -> Result<(), Error> {
         match self.erase(files, segment) {
-            Err(Error::Full) => {
-                self.is_exact = false;
-                ignore_missing(files.remove(EXACT_FILE))?;
-                files.sync_name(EXACT_FILE)
-            }
+            Err(Error::Full) => self.allow_stale(files),
             erased => erased,
         }
+    }
+
+    /// Makes sure that the deletions of release 4 will not count as losses.
+    pub fn hold_upgrade(&mut self, files: &mut impl Files) -> Result<(), Error> {
+        self.holds_upgrade = true;
+        self.allow_stale(files)
+    }
+
+    fn allow_stale(&mut self, files: &mut impl Files) -> Result<(), Error> {
+        self.is_exact = false;
+        ignore_missing(files.remove(EXACT_FILE))?;
+        files.sync_name(EXACT_FILE)
     }
 
     /// Erases the stale records, given the oldest segment that has a file.
@@ -163,6 +174,9 @@ impl Slots {
         }
         for segment in Vec::from_iter(self.used.range(..oldest).map(|(segment, _)| *segment)) {
             self.erase(files, segment)?;
+        }
+        if self.holds_upgrade {
+            return Ok(());
         }
         files.create(EXACT_FILE)?;
         files.sync_name(EXACT_FILE)?;

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use commands::failure::Failure;
 use commands::file;
 use commands::print::print_notice;
+use commands::service::hold::HoldFlag;
 use commands::watch::ProgressLine;
 use dapper::batch::Batch;
 use dapper::commit::{Committer, Effect, View};
@@ -92,6 +93,7 @@ impl Collector {
     pub fn open(
         path: &Path,
         bounds: Bounds,
+        hold: HoldFlag,
         gate: Option<Gate>,
         failed: tokio::sync::mpsc::UnboundedSender<Failure>,
     ) -> std::result::Result<Collector, Failure> {
@@ -104,13 +106,16 @@ impl Collector {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
         });
         progress.clear();
-        let store = opened.map_err(|error| match error {
+        let mut store = opened.map_err(|error| match error {
             OpenError::Files(error) => file::fail(path, describe(&error)),
             OpenError::Version(name, found) => file::fail(
                 &path.join(name),
                 format!("it has the unknown format {found}: use the release that wrote it"),
             ),
         })?;
+        if hold.hold_upgrade {
+            store.hold_upgrade(&mut folder).map_err(|why| file::fail(path, describe(&why)))?;
+        }
         report_recovery(path, &store);
         let mut committer = Committer::new(store);
         let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());

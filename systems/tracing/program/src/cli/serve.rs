@@ -292,7 +292,10 @@ impl Settings {
             let bounds = Bounds::for_disk(self.max_disk_mib << 20);
             // A large store takes minutes to read, and a signal must not wait for that.
             let (failed, (done, opened)) = (failed.clone(), oneshot::channel());
-            std::thread::spawn(move || _ = done.send(Collector::open(&data, bounds, gate, failed)));
+            let hold = self.hold;
+            std::thread::spawn(move || {
+                _ = done.send(Collector::open(&data, bounds, hold, gate, failed));
+            });
             let collector = tokio::select! {
                 () = lifetime.until_stop() => return Ok(()),
                 opened = opened => opened.expect("Recovery does not panic.")?,
