@@ -66,6 +66,13 @@ impl Child {
         Ok(child)
     }
 
+    /// Forbids a `restore` to mix the backup with other data, if it would otherwise do that.
+    pub fn demand_exact_state(&mut self, restore: &Command) {
+        if restore.get_arguments().any(|flag| flag.get_id() == "exact") {
+            self.words.push("--exact".into());
+        }
+    }
+
     /// Returns its flags that choose a part of a cluster.
     pub fn scope(&self) -> String {
         let is_scope = |word: &&String| SCOPE_FLAGS.iter().any(|flag| word.starts_with(flag));

@@ -95,7 +95,8 @@ impl Host<'_> {
             }
             return pipes::restore(&child()?, file).map(Some);
         };
-        let child = child()?;
+        let mut child = child()?;
+        child.demand_exact_state(command);
         let vault = Vault::open(&Place { location, key: flags.key }, self.traits())?;
         let scratch = Scratch::new()?;
         let at = vault.fetch(flags.at, &scratch.backup()).map_err(|why| vault.fail(why))?;

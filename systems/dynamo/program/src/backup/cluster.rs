@@ -32,6 +32,21 @@ pub async fn is_consistent(link: &mut Link) -> io::Result<bool> {
     Ok(ask_if_known(link, &[b"DYNAMO.DUMP", b"synod-probe"]).await?.is_some())
 }
 
+/// Returns whether any database of the cluster has a key.
+pub async fn has_keys(login: &Login, address: &Address) -> io::Result<bool> {
+    let link = &mut connect(login, address, 1).await?[0];
+    for database in 0..=u8::MAX {
+        if ask_if_known(link, &[b"SELECT", database.to_string().as_bytes()]).await?.is_none() {
+            break;
+        }
+        link.send(&[b"DBSIZE"]);
+        if receive(link).await? != Reply::Integer(0) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Returns the reply to a command, unless this mode or this release lacks it.
 pub async fn ask_if_known(link: &mut Link, words: &[&[u8]]) -> io::Result<Option<Reply>> {
     link.send(words);

@@ -63,13 +63,16 @@ pub struct Backup {
 #[command(after_help = "\
 The file may come from either mode, or be an RDB file of Redis. The whole file is checked first.
 Each of its keys then replaces the key with that name, and other keys stay. A restore that was
-interrupted can be retried.")]
+interrupted can be retried. With --repository, the cluster must have no keys.")]
 #[command(mut_arg("endpoints", |it| it.visible_alias("into")))]
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
     #[command(flatten)]
     cluster: Cluster,
+    /// Refuse a cluster that has keys. A restore from a repository passes this
+    #[arg(long, hide = true)]
+    exact: bool,
 }
 
 #[derive(clap::Args)]
@@ -204,6 +207,16 @@ impl Restore {
         contents: &Contents,
         mut feed: impl FnMut(&mut Loader) -> io::Result<()>,
     ) -> io::Result<Summary> {
+        if self.exact {
+            let ask =
+                |it: &Address| runtime()?.block_on(cluster::has_keys(&self.cluster.login, it));
+            if fail_over(&self.cluster.endpoints, ask)? {
+                return Err(io::Error::other(
+                    "the cluster has keys, so the result would not be that state. Run FLUSHALL \
+                     first. To keep them, restore the file that `repository fetch` writes",
+                ));
+            }
+        }
         fail_over(&self.cluster.endpoints, |endpoint| {
             let mut loader = Loader::connect(&self.cluster.login, endpoint)?;
             feed(&mut loader)?;

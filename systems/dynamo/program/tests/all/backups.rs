@@ -39,6 +39,31 @@ fn a_backup_of_a_consistent_cluster_has_each_moving_key_once() {
 }
 
 #[test]
+fn a_state_from_a_repository_is_never_mixed_with_later_keys() {
+    for mode in [CONSISTENT, &[]] {
+        let top = tempfile::tempdir().unwrap();
+        let node = Single::with_usual_timers(&top.path().join("data"), mode);
+        let place = format!("--repository={}", top.path().join("place").display());
+        let run =
+            |verb| crate::run(&[verb, &place, &format!("--endpoints=127.0.0.1:{}", node.port)]);
+        let mut client = node.connect();
+        client.expect(&[("set earlier x", "OK")]);
+        assert_eq!(run("backup").0, 0);
+
+        client.expect(&[("flushall", "OK")]);
+        if mode == CONSISTENT {
+            client.expect(&[("select 15", "OK")]);
+        }
+        client.expect(&[("set later x", "OK")]);
+        let (code, text) = run("restore");
+        assert!(code != 0 && text.contains("FLUSHALL"), "{text}");
+        client.expect(&[("flushall", "OK")]);
+        assert_eq!(run("restore").0, 0);
+        node.connect().expect(&[("keys *", "[earlier]")]);
+    }
+}
+
+#[test]
 fn a_backup_has_the_stored_password_of_default_but_not_that_of_the_flag() {
     for mode in [CONSISTENT, &[]] {
         let top = tempfile::tempdir().unwrap();
