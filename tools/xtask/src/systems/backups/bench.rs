@@ -36,6 +36,12 @@ pub const fn increments(round: fn(&Round, &mut Samples) -> Result<()>) -> Benchm
     Benchmark { name: "increments", about, has_peer: false, round }
 }
 
+/// The further flags of the nodes at a point.
+struct Variant {
+    point: &'static str,
+    flags: &'static [&'static str],
+}
+
 /// A continuous backup. Dropping it stops it.
 struct Agent {
     process: Background,
@@ -44,29 +50,17 @@ struct Agent {
 
 impl Kind {
     pub fn measure_continuous(self, round: &Round, samples: &mut Samples) -> Result<()> {
+        let mut variants = vec![Variant { point: "64 clients", flags: &[] }];
+        if self == Kind::Spanner {
+            variants.push(Variant { point: "with --postgres", flags: &["--postgres"] });
+        }
+        variants.retain(|variant| round.size.includes(variant.point));
         for contender in &round.contenders {
-            let mut add = |figure, value| samples.add(contender.name, "64 clients", figure, value);
-            // Each rate has a new cluster, because a store slows down as it grows.
-            let without = write_rate(&Store::start(self, &contender.program)?, round)?;
-            let mut store = Store::start(self, &contender.program)?;
-            let repository = tempfile::tempdir()?;
-            let mut agent = Agent::start(&store, repository.path(), "")?;
-            let cpu = agent.process.cpu_seconds()?;
-            let began = Instant::now();
-            let with = write_rate(&store, round)?;
-            let cores = (agent.process.cpu_seconds()? - cpu) / began.elapsed().as_secs_f64();
-            add("writes/s without a backup", without);
-            add("writes/s with one", with);
-            add("with one, % of without", 100.0 * with / without);
-            add("% of a core for the backup", 100.0 * cores);
-
-            let mut oldest: f64 = 0.0;
-            for node in 0..store.cluster.nodes.len() {
-                store.cluster.nodes[node].kill();
-                oldest = oldest.max(agent.catch_up()?);
-                store.cluster.restart(&[node])?;
+            for Variant { point, flags } in &variants {
+                let start = || Store::start_with(self, &contender.program, flags);
+                let mut add = |figure: &str, it| samples.add(contender.name, point, figure, it);
+                compare_rates(&start()?, start()?, round, &mut add)?;
             }
-            add("whole seconds behind while each node fails, at most", oldest);
         }
         Ok(())
     }
@@ -84,6 +78,38 @@ impl Kind {
         }
         Ok(())
     }
+}
+
+/// Measures two new clusters in turns, of which the second gets a backup. The order of the turns
+/// cancels a steady change of the machine's speed.
+fn compare_rates(
+    plain: &Store,
+    mut saved: Store,
+    round: &Round,
+    add: &mut dyn FnMut(&str, f64),
+) -> Result<()> {
+    let repository = tempfile::tempdir()?;
+    let mut agent = Agent::start(&saved, repository.path(), "")?;
+    let first = write_rate(plain, round)?;
+    let cpu = agent.process.cpu_seconds()?;
+    let began = Instant::now();
+    let with = write_rate(&saved, round)?.midpoint(write_rate(&saved, round)?);
+    let cores = (agent.process.cpu_seconds()? - cpu) / began.elapsed().as_secs_f64();
+    // The last uploads must not slow the other cluster.
+    let under_load = agent.catch_up()?;
+    let without = first.midpoint(write_rate(plain, round)?);
+    add("with a backup, % of the rate", 100.0 * with / without);
+    add("writes/s without one", without);
+    add("% of a core for the backup", 100.0 * cores);
+
+    let mut oldest = under_load;
+    for node in 0..saved.cluster.nodes.len() {
+        saved.cluster.nodes[node].kill();
+        oldest = oldest.max(agent.catch_up()?);
+        saved.cluster.restart(&[node])?;
+    }
+    add("whole seconds behind, at most", oldest);
+    Ok(())
 }
 
 fn measure_increment(store: &Store, keys: u64, add: &mut dyn FnMut(&str, f64)) -> Result<()> {

@@ -37,11 +37,21 @@ pub struct Store<'a> {
 
 impl Store<'_> {
     pub fn start(kind: Kind, program: &Path) -> Result<Store<'_>> {
+        Store::start_with(kind, program, &[])
+    }
+
+    /// Starts nodes with further flags.
+    pub fn start_with<'a>(kind: Kind, program: &'a Path, flags: &[&str]) -> Result<Store<'a>> {
         const UNLIMITED: &str = "--max-data-bytes=1000000000000";
+        let own: &[&str] = match kind {
+            Kind::Etcd => &[],
+            Kind::Dynamo => &["--consistent", UNLIMITED],
+            Kind::Spanner => &[UNLIMITED],
+        };
+        let adapt = |node: &mut Command| _ = node.args(own).args(flags);
         let cluster = match kind {
-            Kind::Etcd => Cluster::start_with_probes(program, 0, |_| {})?,
-            Kind::Dynamo => Cluster::start(program, |it| _ = it.args(["--consistent", UNLIMITED]))?,
-            Kind::Spanner => Cluster::start(program, |node| _ = node.arg(UNLIMITED))?,
+            Kind::Etcd => Cluster::start_with_probes(program, 0, adapt)?,
+            Kind::Dynamo | Kind::Spanner => Cluster::start(program, adapt)?,
         };
         if kind == Kind::Spanner {
             query(cluster.ports[0], "CREATE TABLE items (id bigint PRIMARY KEY, value text)")?;
