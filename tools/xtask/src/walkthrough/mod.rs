@@ -27,7 +27,7 @@ it runs docs/operations/deployment.md in one of them. It needs root.
 const PAGE: &str = "docs/operations/deployment.md";
 
 /// The packages that the page assumes or installs. The machines reach no mirror.
-const PACKAGES: &str = "systemd,dbus,ssh,cron,curl,openssl,postgresql-client,prometheus";
+const PACKAGES: &str = "systemd,dbus,ssh,curl,openssl,postgresql-client,prometheus";
 
 /// The home directory of root on `ops`, within the scratch directory.
 const HOME: &str = "ops/changes/root";
