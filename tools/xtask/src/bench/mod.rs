@@ -8,7 +8,9 @@ use anyhow::{Result, ensure};
 use clap::Args;
 
 use self::record::{Section, ensure_quiet};
-use crate::measure::{Benchmark, Contender, RELIABLE_ROUNDS, Round, Samples, Size, caption};
+use crate::measure::{
+    Benchmark, Contender, RELIABLE_ROUNDS, Round, Samples, Size, USUAL_SECONDS, caption,
+};
 use crate::process::Run;
 use crate::steps::{choose, help_list};
 use crate::system::System;
@@ -53,8 +55,8 @@ pub struct Bench {
     /// How often everything is measured
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
-    /// Write the tables into docs/systems/SYSTEM/performance.md. It needs three rounds and a quiet
-    /// machine
+    /// Write the tables into docs/systems/SYSTEM/performance.md. It needs three rounds of five
+    /// seconds, and a quiet machine
     #[arg(long, requires = "system", conflicts_with_all = ["against", "no_peer"])]
     record: bool,
     #[command(flatten)]
@@ -66,6 +68,8 @@ impl Bench {
     pub fn run(self) -> Result<()> {
         let is_reliable = u32::from(self.rounds) >= RELIABLE_ROUNDS;
         ensure!(is_reliable || !self.record, "--record needs at least {RELIABLE_ROUNDS} rounds");
+        let is_long = self.size.seconds >= USUAL_SECONDS;
+        ensure!(is_long || !self.record, "--record needs at least --seconds {USUAL_SECONDS}");
         if self.system.as_deref() == Some(CHECKER) {
             return self.checker();
         }

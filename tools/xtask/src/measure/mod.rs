@@ -15,7 +15,9 @@ pub use samples::Samples;
 /// A figure from fewer rounds is rough.
 pub const RELIABLE_ROUNDS: u32 = 3;
 
-const USUAL_SECONDS: u64 = 2;
+/// A rate from shorter rounds is rough.
+pub const USUAL_SECONDS: u64 = 5;
+
 const USUAL_WRITES: u64 = 1_000_000;
 
 /// The data of the benchmarks that exceed a server's memory, and its multiple of that memory.

@@ -214,8 +214,7 @@ fn measure(
     operation: &str,
     clients: u64,
 ) -> Result<Option<(f64, f64)>> {
-    // One of 64 clients can wait a second for a new file, so a rate takes twice the usual time.
-    let arguments = format!("{operation} --clients {clients} --seconds {}", 2 * round.size.seconds);
+    let arguments = format!("{operation} --clients {clients} --seconds {}", round.size.seconds);
     let report: Value = serde_json::from_str(&target.load(round.generator, &arguments)?)?;
     let number =
         |name: &str| report[name].as_f64().with_context(|| format!("{report} has no {name}"));
