@@ -79,6 +79,7 @@ fn verify_names_the_strongest_model_of_a_textbook_history_with_its_order() {
     assert_eq!(outcome.code, 1, "{outcome:?}");
     for part in [
         "not linearizable",
+        "in a cycle:\n  P1: W(x)1 → P2: R(x) returned 0 (real time)\n",
         "1. P2: R(x) returned 0\n  2. P1: W(x)1",
         "meets sequential, causal, pram.",
     ] {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use crate::colours;
+use crate::history_arrows::{BarArrow, Outline, draw_arrow};
 use crate::options::Options;
 use crate::text::{columns, escape, length, shorten};
 
@@ -27,6 +28,9 @@ pub struct Bar {
 
 const NAMES_AT: f64 = 16.0;
 const ROW: f64 = 34.0;
+/// The height of a row with room for arrows, and that of the line that explains one.
+const TALL_ROW: f64 = 76.0;
+const LINE: f64 = 18.0;
 const HEIGHT: f64 = 22.0;
 const TOP: f64 = 54.0;
 /// The width of a letter of a name, and of a smaller one in a bar.
@@ -46,13 +50,30 @@ const SCREEN: f64 = 960.0;
 /// one row if it has called another operation after an indefinite one. The bar of an indefinite
 /// operation is open on the right; those in conflict have a thick coloured border.
 pub fn history(title: &str, bars: &[Bar], options: &Options) -> String {
+    history_with_arrows(title, bars, &[], options)
+}
+
+/// Returns a [`history`] with numbered arrows between its bars, and their explanations.
+///
+/// # Panics
+/// Panics if an arrow names no bar.
+pub fn history_with_arrows(
+    title: &str,
+    bars: &[Bar],
+    arrows: &[BarArrow],
+    options: &Options,
+) -> String {
     let rows = rows(bars);
+    let pitch = if arrows.is_empty() { ROW } else { TALL_ROW };
+    let top = |row: usize| TOP + (pitch - ROW) / 2.0 + row as f64 * pitch;
     let names = bars.iter().map(|bar| columns(&bar.process).min(24)).max().unwrap_or(0);
     let left = NAMES_AT + names as f64 * LETTER + 18.0;
     let times = TimeAxis::of(bars, left);
     let count = rows.iter().map(|row| row.1 + 1).max().unwrap_or(1);
-    let width = (times.right + 40.0).max(520.0);
-    let height = TOP + count as f64 * ROW + 44.0;
+    let longest = arrows.iter().map(|arrow| columns(&arrow.text)).max().unwrap_or(0);
+    let width = (times.right + 40.0).max(520.0).max(56.0 + longest as f64 * SMALL_LETTER);
+    let bottom = TOP + count as f64 * pitch;
+    let height = bottom + arrows.len() as f64 * LINE + 44.0;
     let mut out = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"history\" role=\"img\" \
          viewBox=\"0 0 {w} {h}\" width=\"{w}\" height=\"{h}\">\
@@ -62,14 +83,14 @@ pub fn history(title: &str, bars: &[Bar], options: &Options) -> String {
         h = length(height),
         title = escape(title),
         style = colours::style(options, ".history"),
-        own = bar_style(options),
+        own = bar_style(options, !arrows.is_empty()),
     );
     let mut named: BTreeSet<&str> = BTreeSet::new();
     for (bar, &(_, row)) in bars.iter().zip(&rows) {
         if named.insert(&bar.process) {
-            let (y, x) = (length(TOP + row as f64 * ROW + HEIGHT / 2.0 + 4.0), NAMES_AT);
+            let (y, x) = (length(top(row) + HEIGHT / 2.0 + 4.0), NAMES_AT);
             let name = escape(&shorten(&bar.process, 24));
-            let rule = length(TOP + row as f64 * ROW - (ROW - HEIGHT) / 2.0);
+            let rule = length(top(row) - (pitch - HEIGHT) / 2.0);
             let _ = writeln!(
                 out,
                 "<path class=\"rule\" d=\"M16 {rule}H{}\"/>\
@@ -78,21 +99,35 @@ pub fn history(title: &str, bars: &[Bar], options: &Options) -> String {
             );
         }
     }
+    let mut outlines = Vec::new();
     for (number, (bar, &(_, row))) in bars.iter().zip(&rows).enumerate() {
-        out.push_str(&draw_bar(number, bar, TOP + row as f64 * ROW, &times, width));
+        let left = times.x(bar.start);
+        let right = bar.end.map_or(width - 16.0, |end| times.x(end)).max(left + 4.0);
+        outlines.push(Outline { left, right, top: top(row), bottom: top(row) + HEIGHT });
+        out.push_str(&draw_bar(number, bar, outlines[number]));
     }
+    out.push_str(&draw_arrows(arrows, &outlines, bottom));
     out.push_str(&legend(bars, height - 18.0));
     out.push_str("</svg>\n");
     out
 }
 
-fn bar_style(options: &Options) -> String {
+fn bar_style(options: &Options, has_arrows: bool) -> String {
     let rules = |colours: &colours::Colours| {
-        format!(
+        let mut rules = format!(
             ".history .bar{{fill:{};stroke:{}}}.history .conflict{{stroke:{};stroke-width:2.5}}\
              .history .open{{stroke-dasharray:4 3}}",
             colours.band, colours.message, colours.error
-        )
+        );
+        if has_arrows {
+            let _ = write!(
+                rules,
+                ".history .constraint{{fill:none;stroke:{0};stroke-width:1.5}}\
+                 .history .tip{{fill:{0};stroke:none}}",
+                colours.error
+            );
+        }
+        rules
     };
     let (light, dark) = (rules(&colours::LIGHT), rules(&colours::DARK));
     match options.theme {
@@ -104,9 +139,19 @@ fn bar_style(options: &Options) -> String {
     }
 }
 
-fn draw_bar(number: usize, bar: &Bar, top: f64, times: &TimeAxis, width: f64) -> String {
-    let (from, to) = (times.x(bar.start), bar.end.map_or(width - 16.0, |end| times.x(end)));
-    let to = to.max(from + 4.0);
+/// Draws the arrows, and their explanations below `bottom`.
+fn draw_arrows(arrows: &[BarArrow], outlines: &[Outline], bottom: f64) -> String {
+    let mut out = String::new();
+    for (number, arrow) in (1..).zip(arrows) {
+        out.push_str(&draw_arrow(number, outlines[arrow.from], outlines[arrow.to]));
+        let (y, text) = (length(bottom + number as f64 * LINE), escape(&arrow.text));
+        let _ = writeln!(out, "<text class=\"small\" x=\"16\" y=\"{y}\">{number}. {text}</text>");
+    }
+    out
+}
+
+fn draw_bar(number: usize, bar: &Bar, outline: Outline) -> String {
+    let Outline { left: from, right: to, top, .. } = outline;
     let mut class = String::from("bar");
     if bar.conflict {
         class.push_str(" conflict");

@@ -62,7 +62,7 @@ pub use history::{History, Operation, Outcome, Recorder};
 pub use indefinite::IndefiniteEffect;
 pub use independent::{Judged, Judgement};
 pub use level::Level;
-pub use levels::check_level;
+pub use levels::{Constraint, Reason, check_level};
 pub use linearizability::check;
 pub use model::{Access, Call, Model, TimedCall};
 pub use model_name::ModelName;

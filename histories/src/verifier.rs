@@ -3,6 +3,7 @@
 use crate::budget::Limits;
 use crate::error::ReadError;
 use crate::independent::Judged;
+use crate::levels::{Constraint, refuting_cycle};
 use crate::properties::{self, Property, PropertyOptions};
 use crate::read::{Recording, Warnings};
 use crate::report::{Answer, Report};
@@ -45,6 +46,15 @@ impl<'a> Verifier<'a> {
             (report.verdict, report.witness, report.caution) = (Answer::Unknown, None, None);
         }
         Ok(judged)
+    }
+
+    /// Returns a cycle that refutes a level for an exercise: linearizability, or sequential, causal
+    /// or PRAM consistency. The result is empty for other texts and levels, and if none is found.
+    pub fn refuting_cycle(&self, expectation: Expectation<'_>) -> Vec<Constraint> {
+        match textbook::operations(self.text, expectation.initial) {
+            Ok((model, read)) => refuting_cycle(&model, &read.history, expectation.level),
+            Err(_) => Vec::new(),
+        }
     }
 
     /// Checks a history of transactions, like [`transactions::verify_each`].

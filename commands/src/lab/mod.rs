@@ -5,6 +5,7 @@ mod check;
 mod cut;
 pub mod explore;
 pub mod external;
+mod history_picture;
 pub mod http;
 mod legacy;
 mod list;

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use draw::{Bar, Options};
 use histories::properties::{Property, PropertyOptions};
 use histories::transactions::{ExpectedIsolation, IsolationModel, Workload};
-use histories::{Expectation, Judgement, Level, Limits, ModelName, Report, Verifier};
+use histories::{Expectation, Judgement, Level, Limits, ModelName, Verifier};
 use serde::Serialize;
 
 use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
 use crate::lab::built_in::SAMPLES;
+use crate::lab::history_picture::HistoryPicture;
 use crate::print::{print_document, print_json, print_line, print_notice};
 
 /// The histories to check, and what to check them against.
@@ -216,6 +216,7 @@ impl Verify {
             given => given,
         };
         let mut worst = Ok(());
+        let mut has_drawn_cycle = false;
         for (index, &level) in levels.iter().enumerate() {
             let expectation = Expectation { model, level, initial: self.initial.as_deref() };
             let reports = match verifier.check_object(expectation, limits) {
@@ -228,11 +229,24 @@ impl Verify {
             };
             let answer = self.print(&name, verifier, &reports);
             let holds = answer.is_ok();
-            let mut report = reports.worst().clone();
+            let mut picture = HistoryPicture::of(reports.worst());
             if verifier.is_textbook() {
-                self.show_order(&mut report);
+                let lines = if holds {
+                    picture.number_order()
+                } else {
+                    picture.add_cycle(level, &verifier.refuting_cycle(expectation))
+                };
+                if !self.json {
+                    lines.into_iter().for_each(print_line);
+                }
             }
-            worst = worse(worst, self.draw(&name, &report, answer));
+            // Without an order to show, the last cycle says the most.
+            if !has_drawn_cycle || picture.has_order() || picture.has_cycle() {
+                has_drawn_cycle = picture.has_cycle();
+                worst = worse(worst, self.draw(&name, &picture, answer));
+            } else {
+                worst = worse(worst, answer);
+            }
             if seeks_strongest && holds {
                 if !self.json {
                     let met = Vec::from_iter(levels[index..].iter().map(|level| level.name()));
@@ -242,19 +256,6 @@ impl Verify {
             }
         }
         worst
-    }
-
-    /// Prints the order that proves a level, if it has one, and numbers the bars by it.
-    fn show_order(&self, report: &mut Report) {
-        let mut bars = Vec::from_iter(&mut report.drawing.bars);
-        bars.sort_by_key(|bar| bar.order);
-        for bar in bars {
-            let Some(place) = bar.order.map(|index| index + 1) else { continue };
-            if !self.json {
-                print_line(format_args!("  {place}. {}: {}", bar.client(), bar.text));
-            }
-            bar.text = format!("{place}. {}", bar.text);
-        }
     }
 
     /// Prints a report, after the name of the file if there are several. Returns an error with the
@@ -341,13 +342,14 @@ impl Verify {
     fn draw(
         &self,
         name: &str,
-        report: &Report,
+        picture: &HistoryPicture,
         answer: Result<(), Failure>,
     ) -> Result<(), Failure> {
         let Some(file) = &self.diagram else {
             return answer;
         };
-        let written = file::write(file, draw_history(name, report, is_svg(file)));
+        let written =
+            file::write(file, if is_svg(file) { picture.svg(name) } else { picture.page(name) });
         if let (Err(_), Err(failure)) = (&answer, &written) {
             print_notice(failure);
         }
@@ -370,36 +372,6 @@ fn extension(file: &Path) -> Option<&str> {
 
 fn is_svg(file: &Path) -> bool {
     extension(file) == Some("svg")
-}
-
-/// Draws the operations of a history as bars, as an SVG image or as a page with a caption.
-fn draw_history(title: &str, report: &Report, is_svg: bool) -> String {
-    let bars: Vec<Bar> = report
-        .drawing
-        .bars
-        .iter()
-        .map(|bar| Bar {
-            process: format!("client {}", bar.client()),
-            start: bar.called,
-            end: bar.returned,
-            text: bar.text.clone(),
-            conflict: bar.conflict,
-            note: format!("operation {}", bar.operation),
-        })
-        .collect();
-    let title = &match report.drawing.omitted {
-        0 => title.to_owned(),
-        omitted => format!("{title} ({omitted} more operations are not drawn)"),
-    };
-    let options = Options::default();
-    if is_svg {
-        return draw::history(title, &bars, &options);
-    }
-    let verdict = match &report.violation {
-        Some(violation) => violation.facts.join(" "),
-        None => report.verdict.to_string(),
-    };
-    draw::history_page(title, &verdict, &bars, &options)
 }
 
 /// The kind of system that the history was recorded from.

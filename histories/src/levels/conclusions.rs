@@ -122,18 +122,16 @@ impl<'a> Premises<'a> {
                 open.extend(self.path(other, read, index, budget)?.conclusions);
             }
         }
-        let subject = if used.len() == 1 {
-            "The first operation"
+        let text = if used.len() == 1 {
+            "The first operation read the value that the second wrote, although the third comes \
+             before the read too, so the third comes before the second"
         } else {
-            "In each group of three, the first"
+            "A write that comes before a read also comes before the write that this read returned. \
+             The list has such a read, the returned write and the other write, then the next three"
         };
-        let text = format!(
-            "{subject} read the value that the second wrote, although the third comes before the \
-             read too, so the third comes before the second"
-        );
         let stated = used.into_iter().map(|index| self.conclusions[index]);
         let nodes = stated.flat_map(|Conclusion { other, source, read }| [read, source, other]);
-        Ok(Fact::Note(text, nodes.map(|node| self.accesses.operation(node)).collect()))
+        Ok(Fact::Note(text.into(), nodes.map(|node| self.accesses.operation(node)).collect()))
     }
 
     /// Returns the shortest of the paths with the fewest conclusions, of which it may use the first

@@ -12,8 +12,11 @@ mod check;
 mod client_views;
 mod conclusions;
 mod convergence;
+mod cycles;
 mod precedence;
 mod read_your_writes;
 mod sequential;
 
 pub use check::check_level;
+pub(crate) use cycles::refuting_cycle;
+pub use cycles::{Constraint, Reason};

@@ -3,7 +3,7 @@
 use std::fs;
 
 use histories::transactions::Workload;
-use histories::{Expectation, Judgement, Limits, ModelName, Verifier};
+use histories::{Constraint, Expectation, Judgement, Limits, ModelName, Reason, Verifier};
 
 /// Returns whether a history meets a level. One whose rows begin with `T` has transactions.
 fn meets(text: &str, level: &str) -> Result<bool, String> {
@@ -63,4 +63,48 @@ fn a_slip_is_named_with_its_line() {
         let error = meets(&format!("P1: W(x)1\n{line}"), "causal").unwrap_err();
         assert!(error.starts_with(&format!("line 2: {why}")), "{error}");
     }
+}
+
+fn cycle(text: &str, level: &str) -> Vec<Constraint> {
+    let level = level.parse().unwrap();
+    Verifier::new(text).refuting_cycle(Expectation {
+        model: ModelName::Register,
+        level,
+        initial: None,
+    })
+}
+
+#[test]
+fn dekkers_history_has_the_cycle_of_the_textbooks() {
+    let cycle = cycle("P1: W(x)1 R(y)0\nP2: W(y)1 R(x)0", "sequential");
+    let reasons = Vec::from_iter(cycle.iter().map(|it| it.reason));
+    assert_eq!(reasons, [Reason::ProgramOrder, Reason::ReadsOlderValue].repeat(2));
+}
+
+#[test]
+fn a_small_history_has_a_cycle_exactly_if_it_violates_the_level() {
+    let random = &mut model::Random::new(1);
+    let mut violations = 0;
+    for _ in 0..300 {
+        let mut steps = ["W(x)1", "W(x)2", "W(y)1"].map(String::from).to_vec();
+        for _ in 0..4 {
+            let (variable, values) = if random.chance(1, 2) { ("x", 3) } else { ("y", 2) };
+            steps.push(format!("R({variable}){}", random.below(values)));
+        }
+        let mut rows = ["P1:", "P2:", "P3:"].map(String::from);
+        while !steps.is_empty() {
+            let step = steps.swap_remove(random.below(steps.len() as u64) as usize);
+            rows[random.below(3) as usize] += &format!(" {step}");
+        }
+        let text = Vec::from_iter(rows.into_iter().filter(|row| row.len() > 3)).join("\n");
+        for level in ["linearizable", "sequential", "causal", "pram"] {
+            let cycle = cycle(&text, level);
+            assert_eq!(meets(&text, level), Ok(cycle.is_empty()), "{level}: {text}");
+            for (one, next) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
+                assert_eq!(one.second, next.first, "{level}: {text}");
+            }
+            violations += usize::from(!cycle.is_empty());
+        }
+    }
+    assert!((100..1100).contains(&violations), "{violations}");
 }
