@@ -32,7 +32,11 @@ where
         }
         let expired = workers.clone().filter(|(_, it)| it.is_expired).count();
         report.gauges.extend([
-            ("registered_workers", "The members without a seat.", workers.len() as i64),
+            (
+                "registered_workers",
+                "The workers: members that do not replicate the log.",
+                workers.len() as i64,
+            ),
             ("expired_workers", "Those of them whose lease has expired.", expired as i64),
         ]);
         report
