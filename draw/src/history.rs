@@ -29,7 +29,7 @@ pub struct Bar {
 const NAMES_AT: f64 = 16.0;
 const ROW: f64 = 34.0;
 /// The height of a row with room for arrows, and that of the line that explains one.
-const TALL_ROW: f64 = 76.0;
+const TALL_ROW: f64 = 92.0;
 const LINE: f64 = 18.0;
 const HEIGHT: f64 = 22.0;
 const TOP: f64 = 54.0;

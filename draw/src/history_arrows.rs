@@ -2,9 +2,12 @@
 
 use crate::text::length;
 
-/// How far a curve's control point is from the straight line, and its number.
-const BEND: f64 = 26.0;
-const NUMBER_OFFSET: f64 = 21.0;
+/// The distance of an arc's control point from the straight line.
+const BEND: f64 = 24.0;
+
+/// The place of a number along its arrow, and its distance from it. Arrows often cross halfway.
+const NUMBER_SHARE: f64 = 0.25;
+const NUMBER_OFFSET: f64 = 9.0;
 
 /// The length of an arrowhead, and half of its width.
 const HEAD: f64 = 9.0;
@@ -44,26 +47,26 @@ struct Point {
     y: f64,
 }
 
-/// Draws an arrow. It bends to its left, so two opposite ones do not meet.
+/// Draws an arrow: a line between two rows, or an arc within one.
 pub(crate) fn draw_arrow(number: usize, from: Outline, to: Outline) -> String {
-    let (from_y, to_y) = if from.top < to.top {
-        (from.bottom, to.top)
+    // Two opposite arrows must not cover each other.
+    let (from_x, to_x) = (from.x_at(0.6), to.x_at(0.4));
+    let point = |x, y| Point { x, y };
+    let (start, end, bend) = if from.top < to.top {
+        (point(from_x, from.bottom), point(to_x, to.top), 0.0)
     } else if from.top > to.top {
-        (from.top, to.bottom)
+        (point(from_x, from.top), point(to_x, to.bottom), 0.0)
     } else if from.left < to.left {
-        (from.top, to.top)
+        (point(from.right, from.top), point(to.left, to.top), BEND)
     } else {
-        (from.bottom, to.bottom)
+        (point(from.left, from.bottom), point(to.right, to.bottom), BEND)
     };
-    let start = Point { x: from.left + 0.6 * (from.right - from.left), y: from_y };
-    let end = Point { x: to.left + 0.4 * (to.right - to.left), y: to_y };
-    let middle = Point { x: start.x.midpoint(end.x), y: start.y.midpoint(end.y) };
     let left = start.direction_to(end).turned_left();
-    let control = middle.moved(left, BEND);
+    let control = start.towards(end, 0.5).moved(left, bend);
     let back = end.direction_to(control);
     let base = end.moved(back, HEAD);
     let [one, other] = [HALF_HEAD, -HALF_HEAD].map(|it| base.moved(back.turned_left(), it).text());
-    let label = middle.moved(left, NUMBER_OFFSET);
+    let label = start.towards(end, NUMBER_SHARE).moved(left, NUMBER_OFFSET + bend / 3.0);
     format!(
         "<path class=\"constraint\" d=\"M{}Q{} {}\"/><path class=\"tip\" d=\"M{}L{one}L{other}Z\"/>\
          <text class=\"bold small\" text-anchor=\"middle\" x=\"{}\" y=\"{}\">{number}</text>\n",
@@ -76,7 +79,17 @@ pub(crate) fn draw_arrow(number: usize, from: Outline, to: Outline) -> String {
     )
 }
 
+impl Outline {
+    fn x_at(self, share: f64) -> f64 {
+        self.left + share * (self.right - self.left)
+    }
+}
+
 impl Point {
+    fn towards(self, other: Point, share: f64) -> Point {
+        self.moved(Point { x: other.x - self.x, y: other.y - self.y }, share)
+    }
+
     /// Returns a vector of length 1.
     fn direction_to(self, other: Point) -> Point {
         let distance = (other.x - self.x).hypot(other.y - self.y).max(f64::EPSILON);
