@@ -1,7 +1,7 @@
 //! Passes any bytes to the readers of a repository, for the fuzzer and for a property test.
 //!
-//! The first byte of an input chooses an object of a small repository. The rest becomes its
-//! content, with a valid checksum, so that it reaches the parsers.
+//! The first byte of an input chooses an object of a small repository. The rest is combined with
+//! its content by XOR, and the result gets a valid checksum, so that it reaches the parsers.
 
 use std::io::{self, Write};
 use std::sync::{Arc, LazyLock};
@@ -28,23 +28,16 @@ const IN_MEMORY: &str = "A store in memory does not fail.";
 /// Panics only if a reader has a bug.
 pub fn restores(input: &[u8]) -> bool {
     let repository = EXAMPLE.open();
-    if let Some((choice, content)) = input.split_first() {
+    if let Some((choice, patch)) = input.split_first() {
         let name = &EXAMPLE.names[usize::from(*choice) % EXAMPLE.names.len()];
+        let mut content = Vec::new();
+        repository.read(name, &mut content).expect(IN_MEMORY);
+        content.resize(content.len().max(patch.len()), 0);
+        content.iter_mut().zip(patch).for_each(|(byte, flips)| *byte ^= flips);
         repository.store.delete(name).expect(IN_MEMORY);
-        repository.write(name, content).expect(IN_MEMORY);
+        repository.write(name, &content[..]).expect(IN_MEMORY);
     }
     read_all(&repository).is_ok()
-}
-
-/// Returns for each object the input that leaves it as it is.
-#[cfg(test)]
-pub(super) fn seeds() -> Vec<Vec<u8>> {
-    let seed = |(choice, name): (u8, &String)| {
-        let mut input = vec![choice];
-        EXAMPLE.open().read(name, &mut input).expect(IN_MEMORY);
-        input
-    };
-    (0..).zip(&EXAMPLE.names).map(seed).collect()
 }
 
 impl Example {
@@ -65,6 +58,7 @@ impl Example {
                 Description { mark: Some(base), time: base.time, ..Description::default() };
             let increments = Increments::Within(Duration::MAX);
             let stored = repository.store(&file, description, increments, drop)?;
+            assert_eq!(stored.parent.is_none(), names.is_empty(), "The second is an increment.");
             names.extend(["data", "manifest"].map(|it| format!("backups/{}/{it}", stored.name)));
         }
         let mut batch = Batch::new(mark(2))?;

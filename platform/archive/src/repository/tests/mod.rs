@@ -65,17 +65,13 @@ fn fetch(repository: &Repository, at: Option<Moment>) -> io::Result<Vec<u8>> {
 #[test]
 fn no_content_with_a_valid_checksum_makes_a_reader_panic() {
     let random = &mut Random::new(1);
-    let seeds = super::fuzzing::seeds();
-    for seed in &seeds {
-        assert!(super::fuzzing::restores(seed), "{seed:?}");
-    }
     let mut refused = 0;
-    for seed in seeds.iter().cycle().take(400) {
-        let mut input = seed.clone();
-        for _ in 0..=random.below(3) {
-            let at = 1 + random.below(input.len() as u64 - 1) as usize;
-            input[at] = [0, 0x7f, 0xff, random.bits() as u8][random.below(4) as usize];
-        }
+    for choice in (0..=u8::MAX).cycle().take(400) {
+        assert!(super::fuzzing::restores(&[choice]));
+        let mut input = vec![choice];
+        input.resize(1 + random.below(128) as usize, 0);
+        let length = 1 + random.below(3) as usize;
+        input.extend(noise(random, length));
         refused += usize::from(!super::fuzzing::restores(&input));
     }
     assert!(refused > 100, "{refused}");
