@@ -109,17 +109,40 @@ impl Store {
         Store::open_with_steps(files, bounds, Steps::default(), mutant, report)
     }
 
+    /// Opens a store whose files release 4 can take over, and give back. The loss of the oldest
+    /// segments then goes unnoticed, as it does in that release.
+    ///
+    /// # Errors
+    /// Fails as [`Store::open`] does.
+    pub fn open_held(
+        files: &mut impl Files,
+        bounds: Bounds,
+        report: impl FnMut(usize, usize),
+    ) -> Result<Store, OpenError> {
+        let mut synced = read_slots(files)?;
+        synced.hold_upgrade(files)?;
+        Store::open_with_slots(files, synced, bounds, Steps::default(), None, report)
+    }
+
     pub(crate) fn open_with_steps(
         files: &mut impl Files,
         bounds: Bounds,
         steps: Steps,
         mutant: Option<Mutant>,
+        report: impl FnMut(usize, usize),
+    ) -> Result<Store, OpenError> {
+        let synced = read_slots(files)?;
+        Store::open_with_slots(files, synced, bounds, steps, mutant, report)
+    }
+
+    fn open_with_slots(
+        files: &mut impl Files,
+        mut synced: Slots,
+        bounds: Bounds,
+        steps: Steps,
+        mutant: Option<Mutant>,
         mut report: impl FnMut(usize, usize),
     ) -> Result<Store, OpenError> {
-        let mut synced = Slots::read(files)?;
-        if let Some(later) = synced.records().find(|record| record.version != synced::VERSION) {
-            return Err(OpenError::Version(synced::FILE.into(), later.version));
-        }
         let numbers = find_segments(files, &mut synced)?;
         let index = Index { steps, ..Index::default() };
         let mut store = Store { index, synced, bounds, mutant, discarded: 0, suspect: 0 };
@@ -141,15 +164,6 @@ impl Store {
         }
         ignore_full(synced::sync(files))?;
         Ok(store)
-    }
-
-    /// Keeps the files such that release 4 can take them over, and give them back. The loss of the
-    /// oldest segments then goes unnoticed, as it does in that release.
-    ///
-    /// # Errors
-    /// Fails if the disk does.
-    pub fn hold_upgrade(&mut self, files: &mut impl Files) -> Result<(), Error> {
-        self.synced.hold_upgrade(files)
     }
 
     /// Returns the index.
@@ -280,6 +294,14 @@ impl Store {
         segment.skip_to(end);
         Ok(segment)
     }
+}
+
+fn read_slots(files: &impl Files) -> Result<Slots, OpenError> {
+    let synced = Slots::read(files)?;
+    if let Some(later) = synced.records().find(|record| record.version != synced::VERSION) {
+        return Err(OpenError::Version(synced::FILE.into(), later.version));
+    }
+    Ok(synced)
 }
 
 /// Returns the numbers of the segments that have files.

@@ -102,20 +102,22 @@ impl Collector {
         let gate = gate.map(Arc::new);
         let mut folder = DiskFiles::new(path, gate.clone()).for_sole_writer();
         let mut progress = ProgressLine::new();
-        let opened = Store::open_with_progress(&mut folder, bounds, None, |read, all| {
+        let report = |read: usize, all: usize| {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
-        });
+        };
+        let opened = if hold.hold_upgrade {
+            Store::open_held(&mut folder, bounds, report)
+        } else {
+            Store::open_with_progress(&mut folder, bounds, None, report)
+        };
         progress.clear();
-        let mut store = opened.map_err(|error| match error {
+        let store = opened.map_err(|error| match error {
             OpenError::Files(error) => file::fail(path, describe(&error)),
             OpenError::Version(name, found) => file::fail(
                 &path.join(name),
                 format!("it has the unknown format {found}: use the release that wrote it"),
             ),
         })?;
-        if hold.hold_upgrade {
-            store.hold_upgrade(&mut folder).map_err(|why| file::fail(path, describe(&why)))?;
-        }
         report_recovery(path, &store);
         let mut committer = Committer::new(store);
         let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());

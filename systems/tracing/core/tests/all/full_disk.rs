@@ -129,7 +129,7 @@ fn a_segment_that_release_4_has_deleted_after_a_held_upgrade_is_no_loss() {
         let (mut store, mut disk) = full_store();
         disk.0.is_full = false;
         if is_held {
-            store.hold_upgrade(&mut disk).unwrap();
+            store = Store::open_held(&mut disk, LARGE, |_, _| {}).unwrap();
         }
         add(&mut store, &mut disk, 51);
         let mut image = disk.0.durable();
