@@ -69,7 +69,8 @@ impl HistoryPicture {
         }
         let mut lines = vec!["Each of these must come before the next, in a cycle:".to_string()];
         lines.extend(arrows.iter().map(|arrow| format!("  {}", arrow.text)));
-        self.verdict = format!("Not {}. {}", level.name(), lines.join(""));
+        let steps = Vec::from_iter(arrows.iter().map(|arrow| arrow.text.as_str())).join("; ");
+        self.verdict = format!("Not {}. {} {steps}.", level.name(), lines[0]);
         self.refuted = Some(level);
         self.arrows = arrows;
         lines

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dynamo_types::Reply;
+use dynamo_types::commands::DATABASES;
 use futures_util::future::try_join_all;
 use node::Address;
 
@@ -35,10 +36,9 @@ pub async fn is_consistent(link: &mut Link) -> io::Result<bool> {
 /// Returns whether any database of the cluster has a key.
 pub async fn has_keys(login: &Login, address: &Address) -> io::Result<bool> {
     let link = &mut connect(login, address, 1).await?[0];
-    for database in 0..=u8::MAX {
-        if ask_if_known(link, &[b"SELECT", database.to_string().as_bytes()]).await?.is_none() {
-            break;
-        }
+    let databases = if is_consistent(link).await? { DATABASES } else { 1 };
+    for database in 0..databases {
+        select(link, database).await?;
         link.send(&[b"DBSIZE"]);
         if receive(link).await? != Reply::Integer(0) {
             return Ok(true);
