@@ -42,6 +42,7 @@ impl Incarnation {
 
     /// Returns whether a read batch belongs to this incarnation.
     pub fn has_batch(&self, batch: u64) -> bool {
-        batch.wrapping_sub(self.batch(0)) < BATCHES_PER_INCARNATION
+        let incarnations = u64::MAX / BATCHES_PER_INCARNATION + 1;
+        batch / BATCHES_PER_INCARNATION == self.number % incarnations
     }
 }
