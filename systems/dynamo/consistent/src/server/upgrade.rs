@@ -64,6 +64,8 @@ impl<O: Order<Command = Ordered>> Server<O> {
         }
         let Some(directory) = self.member.directory() else { return false };
         let me = self.member.replica().id();
-        directory.members().all(|(node, _)| node == me || self.upgraded.contains(&node))
+        // A node that has not applied the founding of its cluster knows no member at all.
+        directory.members().next().is_some()
+            && directory.members().all(|(node, _)| node == me || self.upgraded.contains(&node))
     }
 }
