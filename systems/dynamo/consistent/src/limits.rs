@@ -17,6 +17,11 @@ pub struct Limits {
     pub pipeline_reply_bytes: usize,
     /// The growth after which the same happens, so that the leader checks its limit again.
     pub pipeline_growth_bytes: u64,
+    /// The growth after which a transaction or a script adds no more data. The leader cannot check
+    /// its limit in between, and an entry that exhausts the memory would do so at every replay.
+    pub atomic_growth_bytes: u64,
+    /// The size of the replies after which a transaction returns errors in their place.
+    pub transaction_reply_bytes: usize,
     /// The most entries that one rehearsal gets.
     pub rehearsed_entries: usize,
     /// The size of the performances after which a rehearsal ends, so that the clients of the first
@@ -39,6 +44,8 @@ impl Limits {
         pipeline_reply_bytes: 1 << 20,
         // A short command such as `SETBIT` can add 30 MiB.
         pipeline_growth_bytes: 1 << 20,
+        atomic_growth_bytes: 1 << 30,
+        transaction_reply_bytes: 256 << 20,
         rehearsed_entries: 1_024,
         rehearsed_bytes: 1 << 20,
         // One message carries them, of up to 64 MiB.

@@ -23,7 +23,7 @@ pub enum Event {
 }
 
 /// Something that concerns the subscribers of some nodes.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum ChannelEvent {
     /// A message is for these nodes.
     Published(Publication, BTreeSet<NodeNumber>),

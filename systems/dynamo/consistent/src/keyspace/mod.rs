@@ -21,6 +21,8 @@ mod writing;
 pub use channels::{Announcement, Channels, Presence};
 pub use events::{ChannelEvent, Event, Serial};
 pub use eviction::{Place, Search, Use, Victim};
+#[cfg(feature = "lab")]
+pub use expiries::Expiries;
 pub use keys::{Census, Clock, DATABASE_COUNT, Keyspace};
 pub use notifications::Notifications;
 pub use prefetch::{MAX_PREFETCHED_KEYS, hashes_of};

@@ -148,6 +148,15 @@ impl Slots {
         Some(decode(record, || self.separate.remove(&Name::copy_of(key))))
     }
 
+    /// Returns whether it keeps a separate value that belongs to no record.
+    #[cfg(feature = "lab")]
+    pub fn has_leak(&self) -> bool {
+        let is_separate = |name: &Name| {
+            self.records.get(name.key()).is_some_and(|record| record.value().len() == HEAD_BYTES)
+        };
+        !self.separate.iter().all(|(name, _)| is_separate(name))
+    }
+
     /// Puts the record of a slot into the buffer. Returns the value, unless that is packed.
     fn encode(&mut self, Slot { value, version, usage }: Slot) -> Option<Compact> {
         self.buffer.0.clear();

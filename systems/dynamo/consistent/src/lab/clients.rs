@@ -4,41 +4,36 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use bytes::Bytes;
 use dynamo_types::Reply;
 use dynamo_types::channels::Notice;
 use exhibit::Parameters;
 use model::{NodeId, NodeSet, Random};
 use replica::{MemberChange, Operation, ReplicatedCommand};
-use served::{Input, Output};
+use served::{Connection, Input, Output};
 use simulator::timed::MILLIS;
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Plan, Probes, Workload, operation_random,
 };
 
-use super::commands::{
-    FIELD_WRITES, FIELDS, FILLER, MIXTURE, READS, REFUSED, Vocabulary, WRITES, action, short_lease,
-};
-use super::history::{Completion, History, JOURNAL_DATABASE, Leeway, Request};
-use super::reference::Key;
+use super::backup::Agent;
+use super::commands::{FIELDS, FILLER, MIXTURE, REFUSED, Vocabulary, short_lease};
+use super::history::{History, Leeway, Request};
 use super::subscribers::{CHANNEL, Subscribers, subscribe};
-use super::{SERVED, Tuning};
-use crate::{Action, Batch, Call, Outcome, Response, Watch};
+use super::tasks::{
+    Pending, STEP_PAUSE, Step, Task, check_refused, continue_task, draw, large_write, pause,
+    pipeline, pop,
+};
+use super::{SERVED, START, Scenario, Tuning, mixed};
+use crate::{Call, Outcome, Response};
 
 /// The operation of a plan with the number n has this many steps, divided by n + 2.
 const STEPS: u64 = 64;
-
-/// The usual limit for the time between two steps: about a round trip.
-const STEP_PAUSE: u64 = 12 * MILLIS;
 
 /// The calls that sometimes reach one node together.
 const BURST: u64 = 4;
 
 /// The distance of their numbers. It exceeds all others, so that their values are unique.
 const BURST_STRIDE: u64 = 1 << 40;
-
-/// The size of an element of which three fill more than one part of a state.
-const LARGE_BYTES: usize = 150 << 10;
 
 /// The distance of all clocks up to which none ends a long lease: half of that lease.
 const NEAR_CLOCKS: Duration = Duration::from_secs(1_800);
@@ -61,7 +56,7 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
             // The others are those of the simulator.
             _ = tuning.set(name, value);
         }
-        let fills_cache = tuning.eviction;
+        let fills_cache = tuning.eviction && tuning.scenario == Scenario::Usual;
         let has_far_clocks = tuning.skew * plan.nodes as u32 > NEAR_CLOCKS;
         let leeway = Leeway {
             cuts_pipelines: tuning.pipeline_bytes < SERVED.pipeline_reply_bytes,
@@ -77,6 +72,10 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
             settle: plan.settle,
             is_quiet: plan.quiet,
             writes_large_key: !fills_cache && Random::child(plan.seed, "large").chance(1, 8),
+            scenario: (tuning.scenario != Scenario::Usual).then_some(tuning.scenario),
+            connected: NodeSet::first(if tuning.reads_clocks { plan.nodes } else { 0 }),
+            has_notifications: Random::child(plan.seed, "notifications").chance(1, 3),
+            agent: Random::child(plan.seed, "backup").chance(1, 4).then(Agent::default),
             ..Run::default()
         };
         // The median moves while a leader reads the clocks.
@@ -96,46 +95,6 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
     }
 }
 
-/// What a client does next.
-enum Step {
-    /// It draws a new task.
-    Begin,
-    /// It sends a batch to any node.
-    Send(Request, Task),
-    /// It waits at a node, after a pop at this position with this number of writes.
-    Wait { node: NodeId, key: Key, position: usize, since: u64 },
-}
-
-/// The purpose of a call, which decides the next step.
-enum Task {
-    Single,
-    /// It takes the lock, and releases it.
-    Lock,
-    /// It watches this key, and sends a transaction.
-    Watch(Key),
-    /// It pops from this list, and waits if that is empty.
-    Pop(Key),
-    /// It waits for this list, which was empty at this position.
-    Wait(Key, usize),
-    /// It reads a stream as a consumer, outside the history.
-    Consume,
-    /// It adds data although a disk is nearly full, outside the history.
-    Overfill,
-    /// It is not in the history.
-    Unchecked,
-}
-
-/// A call without a response.
-struct Pending {
-    node: NodeId,
-    task: Task,
-    /// The number of its step.
-    count: u64,
-    time: u64,
-    /// The position that replies of its node had shown before it.
-    passed: usize,
-}
-
 /// The clients of one run.
 #[derive(Default)]
 struct Run {
@@ -146,6 +105,12 @@ struct Run {
     /// Whether the clock of another leader may end a long lease.
     has_far_clocks: bool,
     writes_large_key: bool,
+    /// The scenario, unless it is the usual one. Such a run has no history.
+    scenario: Option<Scenario>,
+    has_notifications: bool,
+    /// The nodes that read each other's clocks.
+    connected: NodeSet,
+    agent: Option<Agent>,
     /// The node that begins as a learner.
     learner: Option<NodeId>,
     /// The next steps, by their times and numbers.
@@ -183,7 +148,7 @@ impl Run {
             return;
         };
         match step {
-            Step::Begin if random.chance(1, 48) => self.forget(node, random),
+            Step::Begin if random.chance(1, 64) => self.forget(node, random.below(16)),
             Step::Begin
                 if let Some(learner) = self.learner
                     && random.chance(1, 128) =>
@@ -200,6 +165,7 @@ impl Run {
                     self.subscribers.open(node, self.last_id);
                 }
             }
+            Step::Begin if self.begin_unchecked(now, node, count, random) => {}
             Step::Begin if std::mem::take(&mut self.writes_large_key) => {
                 self.call(now, node, count, Task::Unchecked, large_write());
             }
@@ -240,8 +206,53 @@ impl Run {
                 let call = Call::Wait { database: key.0, name: key.1.clone().into(), since };
                 self.call(now, node, count, Task::Wait(key, position), call);
             }
-            Step::Wait { .. } => {}
+            Step::Call(node, task, call) if up.contains(node) => {
+                self.call(now, node, count, task, call);
+            }
+            Step::Wait { .. } | Step::Call(..) => {}
         }
+    }
+
+    /// Perhaps begins a task outside the history. Returns whether it has.
+    fn begin_unchecked(&mut self, now: u64, node: NodeId, count: u64, random: &mut Random) -> bool {
+        let mut words = self.vocabulary(count, random);
+        let listeners = if self.has_notifications { 12 } else { 64 };
+        let (task, call) = if self.healing.is_none() && words.random.chance(1, 256) {
+            let successor = NodeId(words.random.below(u64::from(node.0) + 1) as u16);
+            self.unsent.push_back((node, Input::Transfer(successor)));
+            return true;
+        } else if self.connected.contains(node) && words.random.chance(1, 128) {
+            // The connections of a node break, and return.
+            for peers in [NodeSet::EMPTY, self.connected] {
+                let news = Connection::Connected(peers.iter().filter(|it| *it != node).collect());
+                self.unsent.push_back((node, Input::Connection(news)));
+            }
+            return true;
+        } else if !self.is_quiet && words.random.chance(1, listeners) {
+            (Task::Unchecked, Call::Subscribe(vec![mixed::count(words.random)]))
+        } else if self.has_notifications && words.random.chance(1, 24) {
+            (Task::Unchecked, Call::Execute(mixed::configure(&mut words)))
+        } else if let Some(agent) = &self.agent
+            && words.random.chance(1, 24)
+        {
+            (Task::Backup(agent.position()), Call::Execute(pipeline(&["ping"], &mut words)))
+        } else if self.scenario == Some(Scenario::Following) && words.random.chance(1, 2) {
+            (Task::Follow, mixed::watch_position())
+        } else if self.scenario.is_some() || words.random.chance(1, 8) {
+            let calls = if words.random.chance(1, 4) { 2 * BURST } else { 1 };
+            for _ in 0..=words.random.below(calls) {
+                let batch = mixed::batch(self.last_id + 1, self.scenario.is_none(), &mut words);
+                self.call(now, node, count, Task::Mixed(batch.actions.len()), Call::Execute(batch));
+            }
+            if calls > 1 && words.random.chance(1, 3) {
+                self.forget(node, words.random.below(3));
+            }
+            return true;
+        } else {
+            return false;
+        };
+        self.call(now, node, count, task, call);
+        true
     }
 
     /// Lets several calls reach a node together, so that they share an entry.
@@ -287,9 +298,9 @@ impl Run {
         self.unsent.push_back((node, Input::Call { id: self.last_id, call }));
     }
 
-    /// Gives up the older calls at a node.
-    fn forget(&mut self, node: NodeId, random: &mut Random) {
-        let before = self.last_id.saturating_sub(random.below(16));
+    /// Gives up the calls at a node, except those among so many last ones.
+    fn forget(&mut self, node: NodeId, kept: u64) {
+        let before = (self.last_id + 1).saturating_sub(kept);
         self.pending.retain(|id, call| call.node != node || *id >= before);
         self.unsent.push_back((node, Input::Forget { before }));
     }
@@ -303,6 +314,27 @@ impl Run {
                 None
             }
             (_, Task::Unchecked) => None,
+            (Response::Outcome(outcome), Task::Mixed(actions)) => {
+                return mixed::check(id, *actions, &outcome);
+            }
+            (Response::Outcome(outcome), Task::Follow) => {
+                let words = &mut self.vocabulary(call.count, random);
+                mixed::position_in(&outcome).map(|position| {
+                    let batch = mixed::follow(position, (START + now) / MILLIS, words);
+                    Step::Call(call.node, Task::Unchecked, Call::Execute(batch))
+                })
+            }
+            (Response::Outcome(_), Task::Backup(position)) => {
+                // A node that restarts forgets this call, and so captures nothing after that.
+                self.call(now, call.node, call.count, Task::Backup(*position), Call::Capture);
+                None
+            }
+            (Response::Capture(capture), Task::Backup(position)) => match &mut self.agent {
+                Some(agent) if agent.position() == *position => {
+                    agent.take(&capture)?.map(|next| Step::Call(call.node, Task::Unchecked, next))
+                }
+                _ => None,
+            },
             (Response::Outcome(outcome), Task::Consume) => return self.consume(id, &outcome),
             (Response::Outcome(outcome), Task::Overfill) => return check_refused(id, &outcome),
             (Response::Woken, Task::Wait(key, _)) if random.chance(2, 3) => Some(pop(key.clone())),
@@ -344,7 +376,9 @@ impl Run {
 
     fn take_notice(&mut self, now: u64, node: NodeId, notice: Notice) {
         if let Notice::Published(message) = notice {
-            self.subscribers.receive(node, &message.payload);
+            if message.channel.name == CHANNEL {
+                self.subscribers.receive(node, &message.payload);
+            }
         } else if self.subscribers.close(node) {
             self.call(now, node, 0, Task::Unchecked, subscribe(0));
         }
@@ -442,101 +476,4 @@ impl Clients<Input<Call>, Output<Response>> for Run {
             None => self.history.check(),
         }
     }
-}
-
-/// Checks that a batch of [`REFUSED`] has added nothing, and has not been told otherwise.
-fn check_refused(id: u64, outcome: &Outcome) -> Result<(), String> {
-    let is_refused = match outcome {
-        Outcome::Aborted(reply) => reply.is_error(),
-        Outcome::Done { replies, .. } => {
-            replies[0].is_error() && replies.get(1).is_none_or(|it| *it == Reply::Integer(0))
-        }
-    };
-    if is_refused { Ok(()) } else { Err(format!("#{id} adds data to a full disk: {outcome}.")) }
-}
-
-/// Draws the first batch of a task.
-fn draw(words: &mut Vocabulary<'_>) -> (Request, Task) {
-    let database = u8::from(words.random.chance(1, 16));
-    let single = |line: String| Request { database, lines: vec![line], ..Request::default() };
-    match words.random.below(40) {
-        0 => (single(words.draw(&["flushdb", "swapdb 0 1", "swapdb 0 1"])), Task::Single),
-        1..5 => (single(words.draw(&["set lock V nx px T"])), Task::Lock),
-        5..9 => {
-            let name = words.draw(&["K", "K", "K", "h"]);
-            (single(format!("watch {name}")), Task::Watch((database, name)))
-        }
-        9..12 => {
-            let name = words.draw(&["L"]);
-            (single(format!("lpop {name}")), Task::Pop((database, name)))
-        }
-        12 => {
-            // No key expires between two commands of a batch.
-            let lines = ["get lock", "set lock V nx px T", "get lock"].map(|it| words.draw(&[it]));
-            (Request { database, lines: lines.into(), ..Request::default() }, Task::Single)
-        }
-        13..22 => (several(database, &[READS], words), Task::Single),
-        22..26 => (single(format!("publish {CHANNEL} {}", words.draw(&["V"]))), Task::Single),
-        26..30 => (single(words.draw(FIELD_WRITES)), Task::Single),
-        _ => (several(database, &[READS, WRITES, WRITES], words), Task::Single),
-    }
-}
-
-/// Draws a pipeline or a transaction with these kinds of commands.
-fn several(database: u8, kinds: &[&[&str]], words: &mut Vocabulary<'_>) -> Request {
-    let count = 1 + words.random.below(4);
-    let forms = kinds.concat();
-    let lines = (0..count).map(|_| words.draw(&forms)).collect();
-    Request { database, lines, is_transaction: words.random.chance(1, 3), watches: Vec::new() }
-}
-
-/// Returns the step that follows a batch whose outcome has this number of writes.
-fn continue_task(
-    call: &Pending,
-    completion: &Completion,
-    writes: u64,
-    words: &mut Vocabulary<'_>,
-) -> Option<Step> {
-    let position = completion.position;
-    match (&call.task, completion.replies.first()?) {
-        (Task::Lock, Reply::Status(_)) if words.random.chance(2, 3) => {
-            let lines = vec![words.draw(&["unlock lock V"])];
-            Some(Step::Send(Request { lines, ..Request::default() }, Task::Single))
-        }
-        (Task::Watch((database, name)), Reply::Integer(version)) => {
-            let watch = Watch::new(*database, name.clone().into(), *version as u64, writes);
-            let mut request = several(*database, &[READS, WRITES], words);
-            request.is_transaction = true;
-            request.watches.push((watch, position));
-            Some(Step::Send(request, Task::Single))
-        }
-        (Task::Pop(key), Reply::Null) => {
-            Some(Step::Wait { node: call.node, key: key.clone(), position, since: writes })
-        }
-        _ => None,
-    }
-}
-
-fn pop(key: Key) -> Step {
-    let lines = vec![format!("lpop {}", key.1)];
-    Step::Send(Request { database: key.0, lines, ..Request::default() }, Task::Pop(key))
-}
-
-/// Returns the batch with one command of each form, outside the databases of the model.
-fn pipeline(forms: &[&str], words: &mut Vocabulary<'_>) -> Batch {
-    let actions = forms.iter().map(|form| action(&words.draw(&[form])));
-    Batch::new(JOURNAL_DATABASE, actions.collect())
-}
-
-/// Returns the call that makes a list too large for one part of a state.
-fn large_write() -> Call {
-    let element = Bytes::from(vec![b'x'; LARGE_BYTES]);
-    let words = vec!["rpush".into(), "large".into(), element.clone(), element.clone(), element];
-    Call::Execute(Batch::new(JOURNAL_DATABASE, vec![Action::Command(words)]))
-}
-
-/// Draws the time until the next step of a client.
-fn pause(random: &mut Random) -> u64 {
-    let limit = if random.chance(1, 4) { 40 * STEP_PAUSE } else { STEP_PAUSE };
-    random.below(limit)
 }

@@ -17,6 +17,9 @@ pub const LONG_LEASE: &str = "3600000";
 /// The milliseconds of the leases that end within a run.
 const SHORT_LEASES: [&str; 3] = ["5", "40", "300"];
 
+/// The length of a value that neither shares an allocation nor is packed with its key.
+const WIDE_BYTES: usize = 300;
+
 // In these forms, S is a key with a string, L a key with a list, K either, V a value that no other
 // command has, and T a lease.
 pub const READS: &[&str] = &[
@@ -115,6 +118,7 @@ impl Vocabulary<'_> {
             "L" => self.pick(&LISTS).into(),
             "K" => self.draw(&["S", "L"]),
             "V" => format!("v{}", self.value),
+            "W" => format!("w{:0WIDE_BYTES$}", self.value),
             "T" if self.has_short_leases && self.random.chance(2, 3) => {
                 self.pick(&SHORT_LEASES).into()
             }

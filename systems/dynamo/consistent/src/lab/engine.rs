@@ -1,9 +1,10 @@
-//! An engine with two scripts. Like a real one, it is not deterministic: its coin, its speed and
+//! An engine with three scripts. Like a real one, it is not deterministic: its coin, its speed and
 //! the scripts that it stops halfway differ from node to node.
 //!
 //! - `toss FROM TO VALUE` appends `VALUE` to `FROM`, and pushes a coin to the list `TO`. It replies
 //!   with the old `FROM` and the coin.
 //! - `unlock KEY VALUE` deletes `KEY` if it has `VALUE`, and replies whether it has done so.
+//! - `calls COMMAND ; COMMAND ...` runs these commands, and replies with their replies.
 
 use std::time::Duration;
 
@@ -27,7 +28,13 @@ pub fn of(node: NodeId) -> Engine {
 
 /// Returns whether a command with this name is a script.
 pub fn is_script(name: &str) -> bool {
-    matches!(name, "toss" | "unlock")
+    matches!(name, "toss" | "unlock" | "calls")
+}
+
+/// Returns the commands of the script `calls`, if the words are that.
+pub fn calls(words: &[Bytes]) -> Option<impl Iterator<Item = &[Bytes]>> {
+    let (name, rest) = words.split_first()?;
+    (name == "calls").then(|| rest.split(|word| word == ";"))
 }
 
 fn run<const VARIANT: u8>(words: &[Bytes], _: &Bytes, host: &mut Host<'_>) -> Ending {
@@ -36,7 +43,10 @@ fn run<const VARIANT: u8>(words: &[Bytes], _: &Bytes, host: &mut Host<'_>) -> En
     let result = match words {
         [name, from, to, value] if name == "toss" => toss([from, to, value], host, &mut random),
         [name, key, value] if name == "unlock" => Ok(unlock(key, value, host)),
-        _ => Ok(Reply::Error("NOSCRIPT The scripts are toss and unlock.".into())),
+        _ if let Some(commands) = calls(words) => {
+            Ok(Reply::Array(commands.map(|words| host.call(words.into())).collect()))
+        }
+        _ => Ok(Reply::Error("NOSCRIPT The scripts are toss, unlock and calls.".into())),
     };
     Ending::new(result, duration)
 }
@@ -57,10 +67,14 @@ fn toss(
     let side = Bytes::from(COIN[random.below(COIN.len() as u64) as usize]);
     host.call(vec!["rpush".into(), to.clone(), side.clone()]);
     // Stored scripts are a part of the state, too.
-    match random.below(8) {
+    let choice = random.below(8);
+    match choice {
         0 => host.forget_script(side.clone()),
         1 => host.forget_scripts(),
         _ => host.keep_script(side.clone(), value.clone()),
+    }
+    if host.scripts().get(&side).is_some() != (choice > 1) {
+        return Ok(Reply::Error("WRONG The stored scripts have not changed.".into()));
     }
     Ok(Reply::Array(vec![old, Reply::Bulk(side)]))
 }

@@ -1,16 +1,29 @@
 //! The consistent mode in the lab: the served process over Raft, with simulated clients.
+//!
+//! - Clients check that their history is linearizable (`history.rs`), what subscribers get
+//!   (`subscribers.rs`), and that a continuous backup restores (`backup.rs`).
+//! - A leader compares its store with a specification after every entry (`audit`).
+//! - Every node checks its responses (`calls.rs`), its clock (`readings.rs`), its checkpoints
+//!   (`checkpoints.rs`), and the rules of its replica (`inspection.rs`).
 
 mod alone;
+mod audit;
+mod backup;
+mod calls;
 mod checkpoints;
 mod clients;
 mod commands;
 mod costs;
 mod engine;
 mod history;
+mod inspection;
+mod mixed;
 mod node;
 mod properties;
+mod readings;
 mod reference;
 mod subscribers;
+mod tasks;
 mod wall_clock;
 
 use std::time::Duration;
@@ -19,7 +32,7 @@ use dynamo_types::eviction::{Criterion, Policy};
 use exhibit::linearizability::NoMonitor;
 use exhibit::theory::Measure;
 use exhibit::{Card, Entry, Exhibit, Family, Lab, Pinned, exhibit, parameters};
-use model::{Moment, NodeId, NodeSet, Random};
+use model::{Moment, NodeId, NodeSet, Random, named};
 use protocols_order::raft::{self, Leases, Raft};
 use replica::{KEPT_WEIGHT, Limits, Machine, Member, Membership, Replica, Replicated, Setup};
 use served::Input;
@@ -41,6 +54,15 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 /// The limit of a cache. The keys without a time to live stay far below it, so no write is refused.
 const CACHE_BYTES: u64 = 256 << 10;
+
+/// The limit of the data in the scenarios that reach it with a few keys.
+const SMALL_BYTES: u64 = 4 << 10;
+
+/// What a transaction may add and reply in those scenarios.
+const ATOMIC_BYTES: usize = 600;
+
+/// The size of a journal that an agent often outruns.
+const SMALL_JOURNAL_BYTES: usize = 16 << 10;
 
 const SERVED: StoreLimits = StoreLimits::SERVED;
 
@@ -84,6 +106,22 @@ impl Family<Node> for Linearizable {
     }
 }
 
+named! {
+    /// What the cluster is used for. Only the usual one leaves the clients a history to check.
+    pub enum Scenario {
+        /// Clients read and write, with room for all their keys.
+        Usual,
+        /// The data reaches its limit, so writes are refused.
+        Full,
+        /// The data reaches its limit, and any key may be evicted.
+        Cache,
+        /// The cluster follows a Redis, and takes over from time to time.
+        Following,
+    }
+}
+
+exhibit::words!(Scenario);
+
 parameters! {
     /// The settings of the nodes.
     #[derive(Copy)]
@@ -124,12 +162,42 @@ parameters! {
         learner: bool = false => [true],
         /// The cost of the commands above which another thread runs them.
         long_cost: usize = SERVED.long_cost => [0, 20],
+        /// What the cluster is used for.
+        scenario: Scenario = Scenario::Usual
+            => [Scenario::Usual, Scenario::Full, Scenario::Cache, Scenario::Following],
+        /// Whether the cluster begins at format 1. It upgrades once the nodes have read each
+        /// other's clocks.
+        old_format: bool = false => [true],
+        /// Whether the last node keeps such a cluster at format 1.
+        holds_upgrade: bool = false => [true],
+        /// The ticks that a server counts at once after the first subscription, so that a short run
+        /// has long silences. It counts about ten times as many as usual at most.
+        ticks_at_once: u32 = 1 => [4, 10, 100, 100],
     }
 }
 
 impl Tuning {
     fn learner_among(&self, nodes: usize) -> Option<NodeId> {
         (self.learner && nodes > 1).then(|| NodeId(nodes as u16 - 1))
+    }
+
+    fn settings(&self, node: NodeId, nodes: usize) -> Settings {
+        let mut settings = Settings::new(u64::MAX, engine::of(node));
+        if self.eviction {
+            settings.max_bytes = CACHE_BYTES;
+            settings.eviction = Policy::Volatile(Criterion::Recency);
+        }
+        match self.scenario {
+            Scenario::Usual => {}
+            Scenario::Following if !self.eviction => {}
+            Scenario::Full | Scenario::Following => settings.max_bytes = SMALL_BYTES,
+            Scenario::Cache => {
+                settings.max_bytes = SMALL_BYTES;
+                settings.eviction = Policy::AllKeys(Criterion::Frequency);
+            }
+        }
+        settings.holds_upgrade = self.holds_upgrade && node.index() + 1 == nodes;
+        settings
     }
 
     fn replica_limits(&self) -> Limits {
@@ -145,11 +213,15 @@ impl Tuning {
     }
 
     fn store_limits(&self) -> StoreLimits {
+        // The model of the history has no such errors.
+        let atomic_bytes = if self.scenario == Scenario::Usual { usize::MAX } else { ATOMIC_BYTES };
         StoreLimits {
+            atomic_growth_bytes: SERVED.atomic_growth_bytes.min(atomic_bytes as u64),
+            transaction_reply_bytes: SERVED.transaction_reply_bytes.min(atomic_bytes),
             kept_tombstones: self.tombstones,
             swept_keys: SERVED.swept_keys.min(self.batch),
             part_bytes: SERVED.part_bytes.min(self.part_bytes),
-            pipeline_reply_bytes: self.pipeline_bytes,
+            pipeline_reply_bytes: self.pipeline_bytes.min(atomic_bytes),
             pipeline_growth_bytes: self.pipeline_bytes as u64,
             rehearsed_entries: SERVED.rehearsed_entries.min(self.batch),
             rehearsed_bytes: SERVED.rehearsed_bytes.min(self.part_bytes),
@@ -191,21 +263,20 @@ impl Exhibit for Node {
     };
 
     fn process(lab: &Lab<Self>, node: NodeId) -> Self {
-        let Tuning { work_time, eviction, reads_clocks, clock_steps, .. } = lab.own;
+        let Tuning { work_time, old_format, reads_clocks, clock_steps, .. } = lab.own;
         let founders = NodeSet::first(lab.nodes);
         let mut machine = Replicated::default();
-        *machine.inner_mut() = Store::with_limits(lab.own.store_limits());
+        *machine.inner_mut() = Store::with_limits(lab.own.store_limits(), !old_format);
         let order = order(node, lab.nodes);
-        let replica =
+        let mut replica =
             Replica::with_limits(node, founders, order, machine, lab.own.replica_limits());
+        if lab.own.part_bytes < SERVED.part_bytes {
+            replica = replica.with_journal_bytes(SMALL_JOURNAL_BYTES);
+        }
         let learner = lab.own.learner_among(lab.nodes);
         let entries = founders.iter().map(|node| founder(node, Some(node) == learner));
         let setup = Setup::founder(node, entries.collect());
-        let mut settings = Settings::new(u64::MAX, engine::of(node));
-        if eviction {
-            settings.max_bytes = CACHE_BYTES;
-            settings.eviction = Policy::Volatile(Criterion::Recency);
-        }
+        let settings = lab.own.settings(node, lab.nodes);
         let mut simulated =
             Node::new(Membership::new(setup, replica), settings, work_time, lab.mutant);
         if reads_clocks {
@@ -215,6 +286,10 @@ impl Exhibit for Node {
             simulated.clock = WallClock::stepping(node, lab.nodes, reads_clocks);
         }
         simulated.clock.grain = lab.own.clock_grain.as_nanos() as u64;
+        simulated.clock.has_near_peers = lab.own.skew < DAY / 1_000;
+        simulated.ticks_at_once = lab.own.ticks_at_once;
+        simulated.stays_old =
+            old_format && (lab.own.holds_upgrade || lab.nodes > 1 && !reads_clocks);
         simulated
     }
 
@@ -233,6 +308,7 @@ impl Exhibit for Node {
             ("batch", lab.own.batch),
             ("part_bytes", lab.own.part_bytes),
             ("tombstones", lab.own.tombstones),
+            ("ticks_at_once", lab.own.ticks_at_once as usize),
         ];
         match limits.into_iter().find(|(_, value)| *value == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),

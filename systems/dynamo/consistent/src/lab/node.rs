@@ -7,18 +7,21 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use dynamo_types::channels::Notice;
-use model::{Moment, NodeId, Out, Process, Protocol, named};
+use dynamo_types::eviction::Policy;
+use model::order::Order;
+use model::{Event, Moment, NodeId, Out, Process, Protocol, named};
 use protocols_order::raft::Raft;
 use replica::{Machine, Message, Operation, ReplicatedCommand};
 use serde::{Deserialize, Serialize};
 use served::{Connection, Input, Output, Served, Work};
 
+use super::audit::Audit;
+use super::calls::Calls;
 use super::checkpoints::CheckpointedLog;
-use super::engine;
+use super::readings::Readings;
 use super::wall_clock::WallClock;
-use crate::keyspace::{DATABASE_COUNT, Name};
+use super::{engine, inspection};
 use crate::machine::{Change, Entry};
-use crate::server::time_in;
 use crate::{
     Answer, Batch, Call, Command, Member, Ordered, Query, Response, Server, Settings, Stamp,
     is_read,
@@ -28,6 +31,9 @@ use crate::{
 pub(super) type Inner = Server<Raft<Ordered>>;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
+
+/// The factor by which ticks are quicker at most. Each twentieth one renews the subscriptions.
+const MAX_TICK_RATE: u32 = 10;
 
 named! {
     /// The deliberate bugs of a node.
@@ -55,6 +61,11 @@ pub struct Node {
     pub(super) server: Inner,
     pub(super) log: CheckpointedLog,
     pub(super) max_bytes: u64,
+    pub(super) policy: Policy,
+    pub(super) ticks_at_once: u32,
+    tick_timers: u32,
+    /// Whether some member never shows this one that it knows format 2.
+    pub(super) stays_old: bool,
     /// The longest time that a thread takes for its work, or 0 if the node has no threads.
     work_time: Duration,
     /// For each work that a thread has, the server before it gave that work away. Work itself can
@@ -67,22 +78,20 @@ pub struct Node {
     pub(super) clock: WallClock,
     /// The nodes whose clocks it reads.
     pub(super) peers: Vec<NodeId>,
-    /// The keys that had expired at the last flush, and were not deleted yet.
-    expired: Vec<ExpiredKey>,
-    /// One of those that has come back.
-    pub(super) revived: Option<Name>,
+    calls: Calls,
+    pub(super) readings: Readings,
+    pub(super) audit: Option<Box<Audit>>,
+    /// The events since its start.
+    pub(super) steps: u64,
+    /// Whether the event that it handles is a part of a state.
+    receives_state: bool,
+    /// The first check of its own steps that has failed, as a clause.
+    pub(super) violation: Option<String>,
     mutant: Option<Mutant>,
     /// The reads without a reply, for [`Mutant::LocalExpiry`].
     reads: BTreeMap<u64, Batch>,
     /// The result of the last rehearsal, for [`Mutant::StaleRehearsal`].
     last_rehearsal: Option<Command>,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct ExpiredKey {
-    database: u8,
-    name: Name,
-    version: u64,
 }
 
 /// A timer of a simulated node.
@@ -119,6 +128,7 @@ impl Process for Node {
     }
 
     fn start(&mut self, out: &mut Out<Self>) {
+        self.check_rules(out.now(), false, || Some(Event::Start));
         self.with_server(out, Inner::start);
         if !self.peers.is_empty() {
             self.request(Input::Connection(Connection::Connected(self.peers.clone())), out);
@@ -127,20 +137,48 @@ impl Process for Node {
     }
 
     fn request(&mut self, mut input: Input<Call>, out: &mut Out<Self>) {
+        self.check_rules(out.now(), false, || inspection::request_for(&input));
+        self.calls.note_input(&input);
         if let Input::Call { id, call } = &mut input
             && let Some(reply) = self.mutate_call(*id, call, out)
         {
             return out.indicate(Output::Reply { id: *id, reply });
         }
+        let mut read_keys = Vec::new();
+        let mut accepted = None;
+        match &input {
+            Input::Call { id, call: Call::Execute(batch) } => {
+                read_keys = self.keys_to_note(batch);
+                accepted = self.may_upgrade().then_some(*id);
+            }
+            Input::Connection(Connection::Connected(nodes)) => {
+                self.readings.answered.retain(|node| nodes.contains(node));
+            }
+            _ => {}
+        }
         self.with_server(out, |server, out| server.request(input, out));
+        if !read_keys.into_iter().all(|place| self.server.has_noted_read(place)) {
+            self.note(Err("a read does not count as a use of its key".into()));
+        }
+        if accepted.is_some_and(|id| !self.calls.is_open(id)) {
+            self.note(Err("it refuses a batch although all members know format 2".into()));
+        }
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
         if let Message::Forward(commands) = &message
-            && commands.first().and_then(time_in).is_some()
+            && self.readings.take(from, commands, out.now())
         {
             self.clock.note_answer(from);
         }
+        self.receives_state = matches!(message, Message::State(_));
+        let is_transfer = self.receives_state
+            || matches!(message, Message::OfferState { .. } | Message::FetchState { .. });
+        self.check_rules(out.now(), is_transfer, || inspection::message_for(from, &message));
+        let identity =
+            if let Message::Introduce { identity } = message { Some(identity) } else { None };
+        let last_slot = self.server.member().replica().order().last_slot();
+        let stamp = matches!(message, Message::Forward(_)).then(|| self.stamp(out));
         let mut time = self.clock.show(out.time_of_day());
         if self.mutant == Some(Mutant::FollowerStamps)
             && let Message::Forward(commands) = &message
@@ -153,10 +191,22 @@ impl Process for Node {
             out.set_time_of_day(time);
             server.message(from, message, out);
         });
+        self.receives_state = false;
+        if let Some(stamp) = stamp {
+            self.check_stamps(from, last_slot, stamp);
+        }
+        if let Some(identity) = identity {
+            self.check_impostor(from, identity);
+        }
     }
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
+        if let Some(event) = inspection::timer_for(&timer) {
+            let is_rare = event == Event::Timer(replica::Timer::Retry);
+            self.check_rules(out.now(), is_rare, || Some(event));
+        }
         match timer {
+            Timer::Server(crate::Timer::Tick) => self.count_ticks(out),
             Timer::Server(timer) if self.has_threads() && Inner::is_work_timer(&timer) => {
                 self.is_work_due = true;
             }
@@ -171,11 +221,19 @@ impl Process for Node {
 
     fn flush(&mut self, out: &mut Out<Self>) {
         self.now = self.millis(out);
+        self.check_clocks(out);
         if self.mutant == Some(Mutant::StaleRehearsal) {
             self.repeat_rehearsal(out);
         }
+        self.check_rules(out.now(), false, || Some(Event::Flush));
+        let store = self.server.store();
+        let ticket = if self.leads() && !store.is_following() { store.next_ticket() } else { 0 };
         self.with_server(out, Inner::flush);
-        self.review_expired_keys();
+        if self.server.awaits_eviction_before(ticket) {
+            self.note(Err("it counts on an eviction that has left the queue".into()));
+        }
+        let result = self.calls.check_server(&self.server);
+        self.note(result);
         self.log.checkpoint(&self.server);
         if self.has_threads() {
             self.lend_work(out);
@@ -195,19 +253,28 @@ impl Node {
         mutant: Option<Mutant>,
     ) -> Node {
         let max_bytes = settings.max_bytes;
+        let policy = settings.eviction;
         let server = Server::new(member, settings);
         Node {
             log: CheckpointedLog::new(server.clone()),
             server,
             max_bytes,
+            policy,
+            ticks_at_once: 1,
+            tick_timers: 0,
+            stays_old: false,
             work_time,
             lenders: VecDeque::new(),
             is_work_due: false,
             now: 0,
             clock: WallClock::default(),
             peers: Vec::new(),
-            expired: Vec::new(),
-            revived: None,
+            calls: Calls::default(),
+            readings: Readings::default(),
+            audit: None,
+            steps: 0,
+            receives_state: false,
+            violation: None,
             mutant,
             reads: BTreeMap::new(),
             last_rehearsal: None,
@@ -221,6 +288,10 @@ impl Node {
     pub(super) fn is_learner(&self) -> bool {
         let member = self.server.member();
         member.directory().and_then(|it| it.get(member.id())).is_some_and(|it| it.is_learner)
+    }
+
+    pub(super) fn has_lent_work(&self) -> bool {
+        !self.lenders.is_empty()
     }
 
     fn has_threads(&self) -> bool {
@@ -238,45 +309,72 @@ impl Node {
         }
     }
 
-    /// Looks for an expired key that is alive again. Clients rarely read one at both moments.
-    fn review_expired_keys(&mut self) {
-        let keyspace = self.server.store().keyspace();
-        for ExpiredKey { database, name, version } in self.expired.drain(..) {
-            if keyspace.get(database, &name).is_some_and(|slot| slot.version == version) {
-                self.revived = Some(name);
-            }
-        }
-        for database in 0..DATABASE_COUNT as u8 {
-            let all = keyspace.database(database);
-            for name in all.expiries.names(0..all.count_expired(keyspace.clock.now)) {
-                let version =
-                    all.keys.get(name.key()).expect("Each expiry belongs to a key.").version;
-                self.expired.push(ExpiredKey { database, name, version });
-            }
+    /// Returns the stamp that it must give an entry.
+    fn stamp(&self, out: &Out<Node>) -> Stamp {
+        let own = self.clock.show(out.time_of_day());
+        Stamp { now: self.readings.millis(own, out.now()), is_full: self.is_full() }
+    }
+
+    /// Returns whether it knows that all members can execute format 2.
+    fn may_upgrade(&self) -> bool {
+        let has_members = self.server.member().directory().is_some_and(|it| it.changes() > 0);
+        let have_answered = self.peers.iter().all(|peer| self.readings.answered.contains(peer));
+        self.server.store().keyspace().is_upgraded
+            || !self.stays_old && has_members && have_answered
+    }
+
+    /// Lets the server count the ticks of one timer.
+    fn count_ticks(&mut self, out: &mut Out<Self>) {
+        self.tick_timers += 1;
+        let is_due = self.tick_timers.is_multiple_of(self.ticks_at_once.div_ceil(MAX_TICK_RATE));
+        // Each tick may ask for a clock, and nodes at rest must send few messages.
+        let has_had_subscribers = !self.server.store().keyspace().channels.nodes.is_empty();
+        let ticks = if is_due && has_had_subscribers { self.ticks_at_once } else { 1 };
+        (0..ticks).for_each(|_| self.tick(out));
+    }
+
+    fn tick(&mut self, out: &mut Out<Self>) {
+        let silent = self.calls.tick(&self.server, self.leads());
+        let calls = self.server.count_channel_calls();
+        self.with_server(out, |server, out| server.timer(crate::Timer::Tick, out));
+        if self.server.count_channel_calls() != calls + silent {
+            self.note(Err("it does not dismiss exactly the nodes that are silent".into()));
         }
     }
 
     fn with_server(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Inner, &mut Out<Inner>)) {
+        let (round, _) = self.server.last_eviction();
+        let bytes = self.server.store().data_bytes();
+        let slot = self.server.member().replica().applied();
         let log = RefCell::new(&mut self.log);
         let save = |record: <Inner as Process>::Record| {
             log.borrow_mut().append(record.clone());
             record
         };
         let time = self.clock.show(out.time_of_day());
-        let outputs = out.run_child((identity, Timer::Server, save), |child| {
+        let mut outputs = out.run_child((identity, Timer::Server, save), |child| {
             child.set_time_of_day(time);
             run(&mut self.server, child);
         });
+        if self.mutant == Some(Mutant::HidesGap) {
+            outputs.retain(|output| *output != Output::Notice(Response::Notice(Notice::Gap)));
+        }
+        self.check_eviction(round, bytes);
+        self.audit();
+        let result = self.readings.check_sent(time, out);
+        self.note(result);
+        let has_new_state = self.receives_state && self.server.member().replica().applied() > slot;
+        let result = self.calls.check_gap(&outputs, &self.server, has_new_state);
+        self.note(result);
         for mut output in outputs {
+            let result = self.calls.check_output(&output, &self.server, has_new_state);
+            self.note(result);
             if let Output::Reply { id, reply } = &mut output
                 && let Some(batch) = self.reads.remove(id)
             {
                 *reply = self.read_locally(batch, self.millis(out));
             }
-            let is_gap = output == Output::Notice(Response::Notice(Notice::Gap));
-            if !(is_gap && self.mutant == Some(Mutant::HidesGap)) {
-                out.indicate(output);
-            }
+            out.indicate(output);
         }
     }
 
@@ -347,6 +445,7 @@ impl Node {
             let command = Command::Rehearsed { first: store.next_ticket(), performances };
             let call = Operation::Update(ReplicatedCommand::Machine(command)).into();
             let input = Input::Call { id: u64::MAX, call };
+            self.calls.note_input(&input);
             self.with_server(out, |server, out| server.request(input, out));
         }
     }
@@ -373,6 +472,6 @@ impl Display for Timer {
     }
 }
 
-fn is_query(batch: &Batch) -> bool {
+pub(super) fn is_query(batch: &Batch) -> bool {
     !batch.has_script() && batch.commands().all(|words| is_read(words))
 }

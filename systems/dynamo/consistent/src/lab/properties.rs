@@ -4,6 +4,7 @@ use model::{Epoch, Event, Invariant, Mark, Protocol};
 use protocols_order::raft::Raft;
 use replica::{Machine, Message};
 
+use super::inspection::Core;
 use super::node::{Mutant, Node};
 use crate::server::time_in;
 use crate::{Member, Ordered};
@@ -18,7 +19,9 @@ impl Protocol for Node {
 
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "nodes at one slot have the same store", holds: stores_agree },
-        Invariant { name: "an expired key never returns", holds: none_is_revived },
+        Invariant { name: "each step is as specified", holds: steps_are_as_specified },
+        Invariant { name: "the invariants of every replica hold", holds: replicas_are_sound },
+        Invariant { name: "an upgrade waits for all members", holds: upgrade_waits },
         Invariant { name: "a checkpoint loses nothing", holds: checkpoints_lose_nothing },
     ];
 
@@ -71,7 +74,10 @@ impl Protocol for Node {
             if store.needs_rehearsal() {
                 return Err(format!("{id} still has entries in its queue."));
             }
-            if store.data_bytes() >= node.max_bytes {
+            if !node.server.is_idle() {
+                return Err(format!("{id} still has work for a call."));
+            }
+            if store.data_bytes() >= node.max_bytes && !node.is_full() {
                 return Err(format!("{id} stays above its limit."));
             }
             if node.leads() && store.needs_sweep(node.now.saturating_sub(SWEEP_DELAY)) {
@@ -112,12 +118,25 @@ fn checkpoints_lose_nothing(nodes: &[&Node]) -> Result<(), String> {
     Ok(())
 }
 
-fn none_is_revived(nodes: &[&Node]) -> Result<(), String> {
+fn steps_are_as_specified(nodes: &[&Node]) -> Result<(), String> {
     for node in nodes {
-        if let Some(name) = &node.revived {
-            let id = node.server.member().id();
-            return Err(format!("{} is back at {id}.", name.bytes.escape_ascii()));
+        if let Some(why) = &node.violation {
+            return Err(format!("At {}, {why}.", node.server.member().id()));
         }
     }
     Ok(())
+}
+
+/// Checks the replica's own invariants. They follow those of Raft, which has its own simulation.
+fn replicas_are_sound(nodes: &[&Node]) -> Result<(), String> {
+    let replicas = Vec::from_iter(nodes.iter().map(|node| node.server.member().replica()));
+    let own = &Core::INVARIANTS[Raft::<Ordered>::INVARIANTS.len()..];
+    own.iter().try_for_each(|invariant| (invariant.holds)(&replicas))
+}
+
+fn upgrade_waits(nodes: &[&Node]) -> Result<(), String> {
+    match nodes.iter().find(|it| it.stays_old && it.server.store().keyspace().is_upgraded) {
+        Some(node) => Err(format!("{} has format 2.", node.server.member().id())),
+        None => Ok(()),
+    }
 }

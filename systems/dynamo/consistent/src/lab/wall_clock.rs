@@ -29,6 +29,8 @@ pub struct WallClock {
     error: i64,
     /// The nanoseconds to which it rounds down, or 0.
     pub grain: u64,
+    /// Whether the other clocks are within minutes of this one when a run begins.
+    pub has_near_peers: bool,
     steps_left: u32,
     /// The nodes that must still tell their times before this clock may be off by a day. With
     /// `None`, it never is.
@@ -41,13 +43,18 @@ impl WallClock {
     pub fn stepping(node: NodeId, nodes: usize, is_read: bool) -> WallClock {
         let may_be_far = is_read && node == NodeId(0) && nodes >= 3;
         let unheard = may_be_far.then(|| NodeId::first(nodes).skip(1).collect());
-        WallClock { error: 0, grain: 0, steps_left: STEPS, unheard }
+        WallClock { steps_left: STEPS, unheard, ..WallClock::default() }
     }
 
     /// Returns what it shows at a time of day of the simulator.
     pub fn show(&self, time: Moment) -> Moment {
         let exact = time.0.saturating_add_signed(self.error);
         Moment(exact - exact.checked_rem(self.grain).unwrap_or(0))
+    }
+
+    /// Returns whether a node may go by a time in milliseconds, at a time of day of the simulator.
+    pub fn is_plausible(&self, millis: u64, time: Moment) -> bool {
+        !self.has_near_peers || (millis * MILLIS).abs_diff(time.0) < DAY.unsigned_abs() / 2
     }
 
     pub fn note_answer(&mut self, from: NodeId) {

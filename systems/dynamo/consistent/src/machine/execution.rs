@@ -14,15 +14,8 @@ use crate::batch::{Action, Batch, Outcome};
 use crate::keyspace::{self, DATABASE_COUNT, Keyspace, Reader};
 use crate::limits::Limits;
 
-/// The growth after which a transaction or a script adds no more data. The leader cannot check its
-/// limit in between, and an entry that exhausts the memory would do so again at every replay.
-const ATOMIC_GROWTH_BYTES: u64 = 1 << 30;
-
 const HAS_GROWN: &str = "TOOLARGE This command has not run, because its transaction or script has \
     added 1 GiB already.";
-
-/// The size of the replies after which a transaction returns errors in their place.
-const TRANSACTION_REPLY_BYTES: usize = 256 << 20;
 
 /// The milliseconds by which a stamp must be behind the time of the log to set it back. No request
 /// waits that long, so a clock has been corrected.
@@ -60,6 +53,8 @@ struct Replies {
     is_transaction: bool,
     /// The size at which a pipeline ends.
     pipeline_bytes: usize,
+    /// The size after which errors replace them.
+    transaction_bytes: usize,
 }
 
 impl State {
@@ -169,7 +164,8 @@ impl State {
 
     /// Fails if a command adds data to a batch that has added too much, given the growth before it.
     pub fn check_growth(&self, grown: u64, words: &[Bytes]) -> Result<(), Reply> {
-        if self.keyspace.clock.grown - grown >= ATOMIC_GROWTH_BYTES && grows(words) {
+        let growth = self.keyspace.clock.grown - grown;
+        if growth >= self.keyspace.limits.atomic_growth_bytes && grows(words) {
             return Err(Reply::Error(HAS_GROWN.into()));
         }
         Ok(())
@@ -265,12 +261,13 @@ impl Replies {
             bytes: 0,
             is_transaction: batch.is_transaction,
             pipeline_bytes: limits.pipeline_reply_bytes,
+            transaction_bytes: limits.transaction_reply_bytes,
         }
     }
 
     /// Adds a reply, and returns whether the batch goes on.
     fn push(&mut self, mut reply: Reply) -> bool {
-        if self.bytes > TRANSACTION_REPLY_BYTES {
+        if self.bytes > self.transaction_bytes {
             let why = "TOOLARGE The command has run, but the earlier replies exceed 256 MiB.";
             reply = Reply::Error(why.into());
         }

@@ -16,6 +16,8 @@ mod scripts;
 mod store;
 
 pub use entry::{Change, Entry, Stamp};
+#[cfg(feature = "lab")]
+pub use entry::{Effect, Performance};
 pub use interface::{Answer, Command, Query};
 pub use parts::Part;
 pub use rehearsal::Rehearsal;

@@ -89,12 +89,23 @@ impl Store {
         self.keyspace().clock.now
     }
 
-    /// Returns an empty store with other limits than the served ones.
+    /// Returns an empty store with other limits than the served ones, perhaps at format 2.
     #[cfg(feature = "lab")]
-    pub(crate) fn with_limits(limits: crate::limits::Limits) -> Store {
+    pub(crate) fn with_limits(limits: crate::limits::Limits, is_upgraded: bool) -> Store {
         let mut store = Store::default();
         store.state.keyspace.limits = limits;
+        store.state.keyspace.is_upgraded = is_upgraded;
         store
+    }
+
+    #[cfg(feature = "lab")]
+    pub(crate) fn queue(&self) -> &alloc::collections::VecDeque<Arc<Entry>> {
+        &self.queue.entries
+    }
+
+    #[cfg(feature = "lab")]
+    pub(crate) fn scripts(&self) -> &dynamo_types::Tree<Bytes, Bytes> {
+        &self.state.scripts
     }
 
     pub(crate) fn keyspace(&self) -> &Keyspace {

@@ -12,7 +12,7 @@ use dynamo_types::channels::{Counts, MAX_TOPIC_BYTES, NodeNumber, Topic};
 use crate::keyspace::{Announcement, Channels, Serial};
 
 /// The ticks after which a node repeats an announcement.
-const RENEWAL_TICKS: u64 = 20;
+pub(super) const RENEWAL_TICKS: u64 = 20;
 
 /// The ticks without an announcement after which the subscribers of a node count as gone. Five
 /// renewals fit, and so does an election.
@@ -25,21 +25,21 @@ pub struct Audience {
     /// That of the last announcement.
     serial: Serial,
     /// Whether the counts in the log may differ also for topics that have not changed.
-    is_unsure: bool,
+    pub(super) is_unsure: bool,
     /// The changes that no announcement has yet, and those of the one in flight.
-    unsent: Changes,
-    sent: Option<Changes>,
+    pub(super) unsent: Changes,
+    pub(super) sent: Option<Changes>,
     /// The ticks since it has sent an announcement, and since the log has had one.
-    since_sent: u64,
+    pub(super) since_sent: u64,
     since_logged: u64,
 }
 
 /// Some changes of the counts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-struct Changes {
+pub(super) struct Changes {
     topics: BTreeSet<Topic>,
     /// The calls that wait until the log has them.
-    calls: Vec<u64>,
+    pub calls: Vec<u64>,
     is_whole: bool,
 }
 

@@ -22,8 +22,8 @@ const MAX_USE_ENTRIES: usize = 8;
 /// The reads of a node. Each key takes 12 bytes of the log in a tick, however often it is read.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Reads {
-    counts: BTreeMap<Place, u16>,
-    entries_in_flight: usize,
+    pub(super) counts: BTreeMap<Place, u16>,
+    pub(super) entries_in_flight: usize,
 }
 
 /// The evictions of a leader.
@@ -31,18 +31,18 @@ pub struct Reads {
 /// Invariant: `doomed` and `bytes` are functions of `rounds`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Evictions {
-    rounds: BTreeMap<u64, Round>,
-    last_round: u64,
-    doomed: BTreeSet<Place>,
-    bytes: u64,
+    pub(super) rounds: BTreeMap<u64, Round>,
+    pub(super) last_round: u64,
+    pub(super) doomed: BTreeSet<Place>,
+    pub(super) bytes: u64,
 }
 
 /// The victims of one entry.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Round {
-    victims: Vec<Victim>,
+pub(super) struct Round {
+    pub victims: Vec<Victim>,
     /// Its ticket, if it waits behind a script.
-    ticket: Option<u64>,
+    pub ticket: Option<u64>,
 }
 
 impl Reads {

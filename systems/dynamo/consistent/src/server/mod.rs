@@ -5,6 +5,8 @@ mod cache;
 mod clock;
 mod gathering;
 mod interface;
+#[cfg(feature = "lab")]
+mod invariants;
 mod process;
 mod publishing;
 mod serving;

@@ -8,7 +8,7 @@ use dynamo_consistent::lab::Node;
 use dynamo_consistent::{Action, Batch, Call, Outcome, Response, Store};
 use exhibit::{Exhibit, Lab};
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
-use served::{Connection, Input, Output};
+use served::{Input, Output};
 
 pub const NODES: usize = 3;
 pub const HOUR: Duration = Duration::from_secs(3_600);
@@ -33,14 +33,13 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn new(clocks: [Duration; NODES], apart: &[NodeId]) -> Cluster {
-        let lab = Lab::new(NODES);
+        let mut lab = Lab::<Node>::new(NODES);
+        lab.own.old_format = true;
+        lab.own.reads_clocks = true;
         let nodes = NodeId::first(NODES).map(|node| Node::process(&lab, node)).collect();
         let mut cluster = Cluster { nodes, clocks, apart: apart.into(), ..Cluster::default() };
         for node in NodeId::first(NODES) {
             cluster.step(node, Node::start);
-            let others = NodeId::first(NODES).filter(|other| *other != node).collect();
-            let input = Input::Connection(Connection::Connected(others));
-            cluster.step(node, |node, out| node.request(input, out));
         }
         cluster.run();
         cluster
