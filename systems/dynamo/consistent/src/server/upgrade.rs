@@ -63,7 +63,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             return false;
         }
         let Some(directory) = self.member.directory() else { return false };
-        let me = self.member.replica().id();
+        let me = self.member.id();
         // A node that has not applied the founding of its cluster knows no member at all.
         directory.members().next().is_some()
             && directory.members().all(|(node, _)| node == me || self.upgraded.contains(&node))
