@@ -1,6 +1,6 @@
 //! Checks the responses of one node against its own state, in the step that makes them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use dynamo_types::channels::{Counts, Notice, Topic};
 use served::{Input, Output};
@@ -19,8 +19,8 @@ const SILENCE_TICKS: u64 = 100;
 /// What the clients of a node have asked since its start.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Calls {
-    /// The calls without a response.
-    open: BTreeSet<u64>,
+    /// The number of calls without a response, for each id. A story may repeat an id.
+    open: BTreeMap<u64, usize>,
     /// The calls with lower numbers are forgotten.
     first_wanted: u64,
     waits: BTreeMap<u64, Wait>,
@@ -51,7 +51,7 @@ impl Calls {
         match input {
             Input::Forget { before } => self.first_wanted = self.first_wanted.max(*before),
             Input::Call { id, call } => {
-                self.open.insert(*id);
+                *self.open.entry(*id).or_default() += 1;
                 if let Call::Wait { database, name, since } = call {
                     let name = Name::new(name.clone());
                     let wait = Wait { database: *database, name, since: *since, tick: self.ticks };
@@ -67,7 +67,7 @@ impl Calls {
     }
 
     pub fn is_open(&self, id: u64) -> bool {
-        self.open.contains(&id)
+        self.open.contains_key(&id)
     }
 
     /// Counts the next tick of a server. Returns the number of nodes that it must dismiss.
@@ -92,10 +92,10 @@ impl Calls {
         server: &Inner,
         has_new_state: bool,
     ) -> Result<(), String> {
+        if let Output::Reply { id, .. } | Output::Unknown { id } = output {
+            self.close(*id)?;
+        }
         match output {
-            Output::Reply { id, .. } | Output::Unknown { id } if !self.open.remove(id) => {
-                Err(format!("it responds to #{id} twice"))
-            }
             Output::Unknown { id } if !has_new_state => {
                 Err(format!("it loses the outcome of #{id}"))
             }
@@ -169,6 +169,17 @@ impl Calls {
         let counts = self.subscriptions.iter().filter(|(_, (_, count))| *count > 0);
         let counts: Counts = counts.map(|(topic, (_, count))| (topic.clone(), *count)).collect();
         server.check_bookkeeping(self.first_wanted, &counts).map_err(String::from)
+    }
+
+    /// Counts a response. Fails if no call with its id is open.
+    fn close(&mut self, id: u64) -> Result<(), String> {
+        let count = self.open.remove(&id).ok_or_else(|| format!("it responds to #{id} twice"))?;
+        if count > 1 {
+            self.open.insert(id, count - 1);
+            // The call that shares its entry may be another one with this id.
+            self.sharing.remove(&id);
+        }
+        Ok(())
     }
 
     /// Checks that the log has the counts of a call, unless they have changed again.

@@ -23,7 +23,7 @@ use super::tasks::{
     Pending, STEP_PAUSE, Step, Task, check_refused, continue_task, draw, large_write, pause,
     pipeline, pop,
 };
-use super::{SERVED, START, Scenario, Tuning, mixed};
+use super::{SERVED, START, Scenario, Tuning, audit, mixed};
 use crate::{Call, Outcome, Response};
 
 /// The operation of a plan with the number n has this many steps, divided by n + 2.
@@ -72,7 +72,7 @@ impl Workload<Input<Call>, Output<Response>> for RedisClients {
             settle: plan.settle,
             is_quiet: plan.quiet,
             writes_large_key: !fills_cache && Random::child(plan.seed, "large").chance(1, 8),
-            scenario: (tuning.scenario != Scenario::Usual).then_some(tuning.scenario),
+            scenario: tuning.scenario,
             connected: NodeSet::first(if tuning.reads_clocks { plan.nodes } else { 0 }),
             has_notifications: Random::child(plan.seed, "notifications").chance(1, 3),
             agent: Random::child(plan.seed, "backup").chance(1, 4).then(Agent::default),
@@ -105,8 +105,7 @@ struct Run {
     /// Whether the clock of another leader may end a long lease.
     has_far_clocks: bool,
     writes_large_key: bool,
-    /// The scenario, unless it is the usual one. Such a run has no history.
-    scenario: Option<Scenario>,
+    scenario: Scenario,
     has_notifications: bool,
     /// The nodes that read each other's clocks.
     connected: NodeSet,
@@ -165,35 +164,10 @@ impl Run {
                     self.subscribers.open(node, self.last_id);
                 }
             }
-            Step::Begin if self.begin_unchecked(now, node, count, random) => {}
-            Step::Begin if std::mem::take(&mut self.writes_large_key) => {
-                self.call(now, node, count, Task::Unchecked, large_write());
-            }
-            Step::Begin if self.fills_cache && random.chance(1, 6) => {
-                let mut batch = pipeline(FILLER, &mut self.vocabulary(count, random));
-                // A key without its lease could never be evicted.
-                batch.is_transaction = self.history.leeway.cuts_pipelines;
-                self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
-            }
-            Step::Begin if random.chance(1, 32) => {
-                let forms = REFUSED[random.below(REFUSED.len() as u64) as usize];
-                let mut batch = pipeline(forms, &mut self.vocabulary(count, random));
-                batch.is_transaction = random.chance(1, 2);
-                batch.lacks_room = true;
-                self.call(now, node, count, Task::Overfill, Call::Execute(batch));
-            }
-            Step::Begin if random.chance(1, 16) => {
-                let batch = pipeline(MIXTURE, &mut self.vocabulary(count, random));
-                self.call(now, node, count, Task::Consume, Call::Execute(batch));
-            }
-            Step::Begin if random.chance(1, 24) => {
-                let batch = pipeline(FIELDS, &mut self.vocabulary(count, random));
-                self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
-            }
-            Step::Begin if random.chance(1, 8) => self.burst(now, node, count, random),
             Step::Begin => {
-                let step = self.draw_step(count, random);
-                self.perform(now, up, count, step);
+                if !self.begin_unchecked(now, node, count, random) {
+                    self.begin(now, up, node, count, random);
+                }
             }
             Step::Send(request, task) => {
                 if let Some(lease) = request.lines.last().and_then(|line| short_lease(line)) {
@@ -213,9 +187,40 @@ impl Run {
         }
     }
 
+    /// Begins a task of the history, or a fixed pipeline.
+    fn begin(&mut self, now: u64, up: NodeSet, node: NodeId, count: u64, random: &mut Random) {
+        if self.writes_large_key {
+            self.writes_large_key = false;
+            self.call(now, node, count, Task::Unchecked, large_write());
+        } else if self.fills_cache && random.chance(1, 6) {
+            let mut batch = pipeline(FILLER, &mut self.vocabulary(count, random));
+            // A key without its lease could never be evicted.
+            batch.is_transaction = self.history.leeway.cuts_pipelines;
+            self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
+        } else if random.chance(1, 32) {
+            let forms = REFUSED[random.below(REFUSED.len() as u64) as usize];
+            let mut batch = pipeline(forms, &mut self.vocabulary(count, random));
+            batch.is_transaction = random.chance(1, 2);
+            batch.lacks_room = true;
+            self.call(now, node, count, Task::Overfill, Call::Execute(batch));
+        } else if random.chance(1, 16) {
+            let batch = pipeline(MIXTURE, &mut self.vocabulary(count, random));
+            self.call(now, node, count, Task::Consume, Call::Execute(batch));
+        } else if random.chance(1, 24) {
+            let batch = pipeline(FIELDS, &mut self.vocabulary(count, random));
+            self.call(now, node, count, Task::Unchecked, Call::Execute(batch));
+        } else if random.chance(1, 8) {
+            self.burst(now, node, count, random);
+        } else {
+            let step = self.draw_step(count, random);
+            self.perform(now, up, count, step);
+        }
+    }
+
     /// Perhaps begins a task outside the history. Returns whether it has.
     fn begin_unchecked(&mut self, now: u64, node: NodeId, count: u64, random: &mut Random) -> bool {
         let mut words = self.vocabulary(count, random);
+        let has_history = self.scenario == Scenario::Usual;
         let listeners = if self.has_notifications { 12 } else { 64 };
         let (task, call) = if self.healing.is_none() && words.random.chance(1, 256) {
             let successor = NodeId(words.random.below(u64::from(node.0) + 1) as u16);
@@ -236,12 +241,12 @@ impl Run {
             && words.random.chance(1, 24)
         {
             (Task::Backup(agent.position()), Call::Execute(pipeline(&["ping"], &mut words)))
-        } else if self.scenario == Some(Scenario::Following) && words.random.chance(1, 2) {
+        } else if self.scenario == Scenario::Following && words.random.chance(1, 2) {
             (Task::Follow, mixed::watch_position())
-        } else if self.scenario.is_some() || words.random.chance(1, 8) {
+        } else if !has_history || words.random.chance(1, 8) {
             let calls = if words.random.chance(1, 4) { 2 * BURST } else { 1 };
             for _ in 0..=words.random.below(calls) {
-                let batch = mixed::batch(self.last_id + 1, self.scenario.is_none(), &mut words);
+                let batch = mixed::batch(self.last_id + 1, has_history, &mut words);
                 self.call(now, node, count, Task::Mixed(batch.actions.len()), Call::Execute(batch));
             }
             if calls > 1 && words.random.chance(1, 3) {
@@ -292,6 +297,10 @@ impl Run {
     }
 
     fn call(&mut self, time: u64, node: NodeId, count: u64, task: Task, call: Call) {
+        // The audit would silently skip the entry.
+        if let Call::Execute(batch) = &call {
+            assert!(audit::is_specified(batch), "The specification lacks a command of {batch}.");
+        }
         self.last_id += 1;
         let passed = self.passed.get(&node).copied().unwrap_or_default();
         self.pending.insert(self.last_id, Pending { node, task, count, time, passed });

@@ -11,7 +11,7 @@ use served::Input;
 use super::SERVED;
 use super::audit::Audit;
 use super::node::{Inner, Node, Timer};
-use crate::keyspace::{Name, Place};
+use crate::keyspace::{DATABASE_COUNT, Name, Place};
 use crate::machine::{Change, Entry};
 use crate::server::time_in;
 use crate::{Batch, Call, Command, Ordered, Query, Stamp, Store};
@@ -25,6 +25,16 @@ const TRANSFER_RULE_INTERVAL: u64 = 7;
 
 /// The first steps of a start, which are all checked.
 const FIRST_STEPS: u64 = 4;
+
+/// A key that has expired, and is not deleted yet.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct ExpiredKey {
+    database: u8,
+    name: Name,
+    version: u64,
+    /// Hashes whose fields expire together share a version, and `SWAPDB` may exchange two of them.
+    expiry: Option<u64>,
+}
 
 impl Node {
     /// Keeps the first violation.
@@ -40,11 +50,33 @@ impl Node {
             self.audit = None;
             return;
         }
-        let audit = self.audit.get_or_insert_with(|| Box::new(Audit::new(&self.server)));
+        if self.audit.is_none() {
+            self.audit = Audit::new(&self.server).map(Box::new);
+        }
+        let Some(audit) = &mut self.audit else { return };
         match audit.follow(&self.server) {
             Ok(true) => {}
             Ok(false) => self.audit = None,
             Err(why) => self.violation = Some(why),
+        }
+    }
+
+    /// Looks for an expired key that is alive again. Clients rarely read one at both moments.
+    pub(super) fn review_expired_keys(&mut self) {
+        let keyspace = self.server.store().keyspace();
+        for ExpiredKey { database, name, version, expiry } in self.expired.drain(..) {
+            let slot = keyspace.get(database, &name);
+            if slot.is_some_and(|it| it.version == version && it.value.expiry() == expiry) {
+                self.revived = Some(name);
+            }
+        }
+        for database in 0..DATABASE_COUNT as u8 {
+            let all = keyspace.database(database);
+            for name in all.expiries.names(0..all.count_expired(keyspace.clock.now)) {
+                let slot = all.keys.get(name.key()).expect("Each expiry belongs to a key.");
+                let expiry = slot.value.expiry();
+                self.expired.push(ExpiredKey { database, name, version: slot.version, expiry });
+            }
         }
     }
 
@@ -121,8 +153,10 @@ impl Node {
         }
         let mut database = batch.database;
         for words in batch.commands() {
-            if words[0] == "select" {
-                database = dynamo_types::commands::database(&words[1]).unwrap_or(database);
+            if let [name, number] = &words[..]
+                && name.eq_ignore_ascii_case(b"select")
+            {
+                database = dynamo_types::commands::database(number).unwrap_or(database);
             } else if crate::is_read(words) {
                 places.extend(used_keys(words).map(|it| (database, Name::new(it.clone()).hash)));
             }

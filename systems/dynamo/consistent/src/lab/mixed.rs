@@ -11,8 +11,11 @@ use crate::{Action, Batch, Call, Notifications, Outcome, Store, Watch};
 /// The first of their two databases, which no other call uses.
 pub const FIRST_DATABASE: u8 = 3;
 
+/// The start of a tag. It is reserved: the audit checks the rest of an `ECHO` that begins so.
+pub const TAG_PREFIX: &str = "lab#";
+
 /// The keys have all types, so some commands fail. W is a value that is too long to be packed.
-const FORMS: &[&str] = &[
+pub const FORMS: &[&str] = &[
     "set S V",
     "set S 1 px T",
     "set S W px T",
@@ -76,11 +79,11 @@ const FORMS: &[&str] = &[
 ];
 
 /// The commands on whole databases. The last one needs a run without a history.
-const SWEEPING_FORMS: &[&str] =
+pub const SWEEPING_FORMS: &[&str] =
     &["swapdb 3 4", "swapdb 4 3", "swapdb 3 3", "flushdb async", "flushall"];
 
 /// A Redis can renew a field after the time at which it has expired for its follower.
-const FOLLOWED_FIELDS: &[&str] = &["hsetex f fields 1 x V px T", "hpersist f fields 1 x"];
+pub const FOLLOWED_FIELDS: &[&str] = &["hsetex f fields 1 x V px T", "hpersist f fields 1 x"];
 
 /// The values of the setting for keyspace notifications.
 const LETTERS: &[&str] = &["KEAnm", "KEAnm", "KA", "Egxn", "K$lm", "Eszhte", "Am"];
@@ -97,7 +100,7 @@ pub fn circumstances(database: u8, lacks_room: bool) -> String {
 pub fn batch(id: u64, has_history: bool, words: &mut Vocabulary<'_>) -> Batch {
     let database = FIRST_DATABASE + u8::from(words.random.chance(1, 4));
     let lacks_room = words.random.chance(1, 8);
-    let mut lines = vec![format!("echo {id}{}", circumstances(database, lacks_room))];
+    let mut lines = vec![format!("echo {TAG_PREFIX}{id}{}", circumstances(database, lacks_room))];
     for _ in 0..=words.random.below(4) {
         lines.push(if words.random.chance(1, 10) {
             let calls = [(); 3].map(|()| line(has_history, words));
@@ -115,7 +118,7 @@ pub fn batch(id: u64, has_history: bool, words: &mut Vocabulary<'_>) -> Batch {
 /// Checks that the call with a number gets its own replies to its batch.
 pub fn check(id: u64, actions: usize, outcome: &Outcome) -> Result<(), String> {
     let Outcome::Done { replies, .. } = outcome else { return Ok(()) };
-    let tag = format!("{id}:");
+    let tag = format!("{TAG_PREFIX}{id}:");
     match replies.first() {
         Some(Reply::Bulk(it)) if it.starts_with(tag.as_bytes()) && replies.len() <= actions => {
             Ok(())

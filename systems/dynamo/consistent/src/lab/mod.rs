@@ -2,7 +2,8 @@
 //!
 //! - Clients check that their history is linearizable (`history.rs`), what subscribers get
 //!   (`subscribers.rs`), and that a continuous backup restores (`backup.rs`).
-//! - A leader compares its store with a specification after every entry (`audit`).
+//! - A leader compares its store with a specification, entry by entry (`audit`). It skips the
+//!   entries that its replica has already discarded.
 //! - Every node checks its responses (`calls.rs`), its clock (`readings.rs`), its checkpoints
 //!   (`checkpoints.rs`), and the rules of its replica (`inspection.rs`).
 
@@ -108,8 +109,11 @@ impl Family<Node> for Linearizable {
 
 named! {
     /// What the cluster is used for. Only the usual one leaves the clients a history to check.
+    #[derive(Default)]
+    #[non_exhaustive]
     pub enum Scenario {
         /// Clients read and write, with room for all their keys.
+        #[default]
         Usual,
         /// The data reaches its limit, so writes are refused.
         Full,

@@ -18,9 +18,11 @@ use served::{Connection, Input, Output, Served, Work};
 use super::audit::Audit;
 use super::calls::Calls;
 use super::checkpoints::CheckpointedLog;
+use super::inspection::ExpiredKey;
 use super::readings::Readings;
 use super::wall_clock::WallClock;
 use super::{engine, inspection};
+use crate::keyspace::Name;
 use crate::machine::{Change, Entry};
 use crate::{
     Answer, Batch, Call, Command, Member, Ordered, Query, Response, Server, Settings, Stamp,
@@ -32,7 +34,8 @@ pub(super) type Inner = Server<Raft<Ordered>>;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// The factor by which ticks are quicker at most. Each twentieth one renews the subscriptions.
+/// The most ticks that a server counts for each timer, on average. It renews its subscriptions
+/// every 20 ticks, so a higher rate would fill the log with renewals.
 const MAX_TICK_RATE: u32 = 10;
 
 named! {
@@ -64,7 +67,8 @@ pub struct Node {
     pub(super) policy: Policy,
     pub(super) ticks_at_once: u32,
     tick_timers: u32,
-    /// Whether some member never shows this one that it knows format 2.
+    /// Whether the cluster must stay at format 1: a node holds the upgrade, or the nodes never
+    /// learn each other's releases.
     pub(super) stays_old: bool,
     /// The longest time that a thread takes for its work, or 0 if the node has no threads.
     work_time: Duration,
@@ -87,6 +91,10 @@ pub struct Node {
     receives_state: bool,
     /// The first check of its own steps that has failed, as a clause.
     pub(super) violation: Option<String>,
+    /// The keys that had expired at the last flush.
+    pub(super) expired: Vec<ExpiredKey>,
+    /// An expired key that has come back.
+    pub(super) revived: Option<Name>,
     mutant: Option<Mutant>,
     /// The reads without a reply, for [`Mutant::LocalExpiry`].
     reads: BTreeMap<u64, Batch>,
@@ -138,12 +146,13 @@ impl Process for Node {
 
     fn request(&mut self, mut input: Input<Call>, out: &mut Out<Self>) {
         self.check_rules(out.now(), false, || inspection::request_for(&input));
-        self.calls.note_input(&input);
         if let Input::Call { id, call } = &mut input
             && let Some(reply) = self.mutate_call(*id, call, out)
         {
             return out.indicate(Output::Reply { id: *id, reply });
         }
+        // The checks see the mutated call, so that the clients must catch a lost wakeup.
+        self.calls.note_input(&input);
         let mut read_keys = Vec::new();
         let mut accepted = None;
         match &input {
@@ -234,6 +243,7 @@ impl Process for Node {
         }
         let result = self.calls.check_server(&self.server);
         self.note(result);
+        self.review_expired_keys();
         self.log.checkpoint(&self.server);
         if self.has_threads() {
             self.lend_work(out);
@@ -275,6 +285,8 @@ impl Node {
             steps: 0,
             receives_state: false,
             violation: None,
+            expired: Vec::new(),
+            revived: None,
             mutant,
             reads: BTreeMap::new(),
             last_rehearsal: None,
@@ -356,9 +368,6 @@ impl Node {
             child.set_time_of_day(time);
             run(&mut self.server, child);
         });
-        if self.mutant == Some(Mutant::HidesGap) {
-            outputs.retain(|output| *output != Output::Notice(Response::Notice(Notice::Gap)));
-        }
         self.check_eviction(round, bytes);
         self.audit();
         let result = self.readings.check_sent(time, out);
@@ -366,6 +375,10 @@ impl Node {
         let has_new_state = self.receives_state && self.server.member().replica().applied() > slot;
         let result = self.calls.check_gap(&outputs, &self.server, has_new_state);
         self.note(result);
+        // This mutant acts after the check above, so that the subscribers must catch it.
+        if self.mutant == Some(Mutant::HidesGap) {
+            outputs.retain(|output| *output != Output::Notice(Response::Notice(Notice::Gap)));
+        }
         for mut output in outputs {
             let result = self.calls.check_output(&output, &self.server, has_new_state);
             self.note(result);

@@ -19,6 +19,7 @@ impl Protocol for Node {
 
     const INVARIANTS: &'static [Invariant<Self>] = &[
         Invariant { name: "nodes at one slot have the same store", holds: stores_agree },
+        Invariant { name: "an expired key never returns", holds: none_is_revived },
         Invariant { name: "each step is as specified", holds: steps_are_as_specified },
         Invariant { name: "the invariants of every replica hold", holds: replicas_are_sound },
         Invariant { name: "an upgrade waits for all members", holds: upgrade_waits },
@@ -113,6 +114,16 @@ fn checkpoints_lose_nothing(nodes: &[&Node]) -> Result<(), String> {
         if let Some(loss) = &node.log.loss {
             let id = node.server.member().id();
             return Err(format!("After a checkpoint, the log of {id} would recover {loss}."));
+        }
+    }
+    Ok(())
+}
+
+fn none_is_revived(nodes: &[&Node]) -> Result<(), String> {
+    for node in nodes {
+        if let Some(name) = &node.revived {
+            let id = node.server.member().id();
+            return Err(format!("{} is back at {id}.", name.bytes.escape_ascii()));
         }
     }
     Ok(())

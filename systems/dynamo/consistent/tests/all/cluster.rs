@@ -7,7 +7,7 @@ use bytes::Bytes;
 use dynamo_consistent::lab::Node;
 use dynamo_consistent::{Action, Batch, Call, Outcome, Response, Store};
 use exhibit::{Exhibit, Lab};
-use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
+use model::{Choices, Effect, Moment, NodeId, Out, Process, Protocol, Random};
 use served::{Input, Output};
 
 pub const NODES: usize = 3;
@@ -27,6 +27,8 @@ pub struct Cluster {
     snapshot: Option<Box<Store>>,
     /// The commands that followers have forwarded.
     pub forwarded: usize,
+    /// The calls without an outcome. An id may occur several times.
+    open: Vec<u64>,
     last_call: u64,
     steps: u64,
 }
@@ -61,6 +63,7 @@ impl Cluster {
     pub fn call_together(&mut self, node: NodeId, batches: Vec<Batch>) -> Vec<Outcome> {
         let first = self.last_call + 1;
         self.last_call += batches.len() as u64;
+        self.open.extend(first..=self.last_call);
         self.step(node, |node, out| {
             for (id, batch) in (first..).zip(batches) {
                 node.request(Input::Call { id, call: Call::Execute(batch) }, out);
@@ -68,6 +71,18 @@ impl Cluster {
         });
         self.run();
         (first..=self.last_call).map(|id| self.outcomes.remove(&id).unwrap()).collect()
+    }
+
+    /// Gives a node a call, and delivers no message yet.
+    pub fn offer(&mut self, node: NodeId, id: u64, batch: Batch) {
+        self.open.push(id);
+        let input = Input::Call { id, call: Call::Execute(batch) };
+        self.step(node, |node, out| node.request(input, out));
+    }
+
+    pub fn check_invariants(&self) -> Result<(), String> {
+        let nodes = Vec::from_iter(&self.nodes);
+        Node::INVARIANTS.iter().try_for_each(|invariant| (invariant.holds)(&nodes))
     }
 
     /// Returns the memory of the keys of a node.
@@ -118,7 +133,9 @@ impl Cluster {
                 }
                 Effect::Cancel(timer) => _ = self.timers.remove(&(node, timer)),
                 Effect::Indicate(Output::Reply { id, reply: Response::Outcome(outcome) }) => {
-                    assert!(self.outcomes.insert(id, outcome).is_none());
+                    let place = self.open.iter().position(|it| *it == id);
+                    self.open.remove(place.expect("Each call has one outcome."));
+                    self.outcomes.insert(id, outcome);
                 }
                 Effect::Indicate(Output::Reply { reply: Response::Snapshot(store), .. }) => {
                     self.snapshot = Some(store);

@@ -5,6 +5,7 @@ mod cluster;
 mod fields;
 mod following;
 mod gathering;
+mod inspection;
 mod sizes;
 mod store;
 

@@ -1,10 +1,14 @@
-//! Compares the store with its specification after every committed entry.
+//! Compares the store with its specification, entry by entry.
 //!
 //! Replicas share their code, so they agree on a wrong result too. Clients see neither the time of
 //! the log nor versions, and their model has few commands. So a leader runs each entry again, on a
 //! copy of its store and on a plain map, and both must agree in everything.
+//!
+//! The audit restarts from the store if the replica has already discarded an entry, or if an entry
+//! has a command that the specification lacks. It does not check the entries in between.
 
 mod commands;
+mod forms;
 mod notifications;
 mod probes;
 mod specification;
@@ -21,6 +25,7 @@ use replica::{Machine, Record, ReplicatedCommand};
 use super::node::Inner;
 use crate::keyspace::{ChannelEvent, Event, Expiries, Keyspace, Name, Slot};
 use crate::{Answer, Command, Ordered, Outcome, Store};
+pub(super) use forms::is_specified;
 use specification::{Key, Specification};
 
 /// The fields up to which two values are compared one by one. Longer ones must have the same size.
@@ -43,8 +48,11 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    /// Begins with the state that a server has applied.
-    pub fn new(server: &Inner) -> Audit {
+    /// Begins with the state that a server has applied, unless its queue has an unknown command.
+    pub fn new(server: &Inner) -> Option<Audit> {
+        if !server.store().queue().iter().filter_map(|entry| entry.batch()).all(is_specified) {
+            return None;
+        }
         let mut records = server.member().replica().checkpoint().records();
         let Some(Record::State(part)) = records.find(|it| matches!(it, Record::State(_))) else {
             unreachable!("A checkpoint has a state.");
@@ -52,16 +60,21 @@ impl Audit {
         let mut store = server.store().clone();
         store.take_events();
         let specification = Specification::of(&store);
-        Audit { slot: part.slot, sessions: part.sessions, store, specification }
+        Some(Audit { slot: part.slot, sessions: part.sessions, store, specification })
     }
 
-    /// Checks the entries that are newly committed. Returns `false` if the log lacks one of them.
+    /// Checks the entries that are newly committed. Returns `false` if the audit must restart.
     pub fn follow(&mut self, server: &Inner) -> Result<bool, String> {
         let replica = server.member().replica();
         while self.slot < replica.delivered() {
             self.slot += 1;
             let Some(entry) = replica.order().log().entry(self.slot) else { return Ok(false) };
             if let Some(command) = entry.content.command() {
+                if let ReplicatedCommand::Machine(Command::Change(entry)) = &command.body
+                    && !entry.batch().is_none_or(is_specified)
+                {
+                    return Ok(false);
+                }
                 self.execute(command).map_err(|why| format!("after {command}, {why}"))?;
             }
             if self.slot.is_multiple_of(PROBE_INTERVAL) {

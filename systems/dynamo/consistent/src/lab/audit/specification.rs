@@ -10,7 +10,7 @@ use dynamo_types::{Reply, Tree};
 use super::commands::is_write;
 use super::{adopt_error, replies_of, text};
 use crate::keyspace::{Announcement, ChannelEvent, Channels, Clock, Name, Presence, Slot};
-use crate::lab::engine;
+use crate::lab::{engine, mixed};
 use crate::limits::Limits;
 use crate::machine::{Change, Effect, Entry, Performance};
 use crate::{Action, Batch, Command, Outcome, Store, Watch};
@@ -257,7 +257,8 @@ impl Specification {
     fn check_tag(&mut self, words: &[Bytes], database: u8, batch: &Batch) {
         if let [name, tag] = words
             && name == "echo"
-            && !text(tag).ends_with(&crate::lab::mixed::circumstances(database, batch.lacks_room))
+            && text(tag).starts_with(mixed::TAG_PREFIX)
+            && !text(tag).ends_with(&mixed::circumstances(database, batch.lacks_room))
         {
             self.results.flaw = Some(format!("the call {tag:?} runs in other circumstances"));
         }
