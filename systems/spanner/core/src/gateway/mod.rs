@@ -207,6 +207,12 @@ impl Gateway {
         self.tasks.get(&id.1).is_some_and(|task| task.requests.flights.iter().any(|it| it.id == id))
     }
 
+    /// Returns whether it keeps a transaction, or a commit that is not settled.
+    #[cfg(feature = "lab")]
+    pub fn has_transactions(&self) -> bool {
+        !self.transactions.is_empty() || !self.commits.is_empty()
+    }
+
     /// Handles the answer of a leader.
     pub fn answer(&mut self, id: RequestId, answer: Answer, cx: &mut Context<'_, impl Parent>) {
         let Some(task) = self.tasks.get_mut(&id.1) else { return };

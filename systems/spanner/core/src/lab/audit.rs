@@ -4,23 +4,32 @@
 //! checked by itself, and those that bind later leaders are kept for `invariants.rs`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{Moment, NodeId};
 use protocols_order::raft;
-use spanner_keys::{Lock, Read, Refusal, Response, Span, Timestamp};
+use spanner_keys::{Lock, Refusal, Response, Span, Timestamp};
 
+use super::answers;
 use super::disk::Drive;
+use super::read_sets::{ReadSets, locked_keys};
 use super::script::{Id, encode};
 use super::server::Server;
 use super::session::{HAS_SAVEPOINTS, Session, id_of};
-use crate::message::{Answer, Attempt, Claim, Confirmation, Piece, RangeRequest, RequestId, Step};
+use crate::leader::Leader;
+use crate::message::{
+    Answer, Attempt, Claim, Confirmation, Piece, RangeRequest, Reads, RequestId, Step,
+};
 use crate::names::{CommitId, Token};
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, Reply, TransactionId};
 
 /// The locked reads that a node remembers. They cover those of its open transactions.
 const KEPT_READS: usize = 64;
+
+/// The result of a check. An error completes a sentence after "but".
+pub(super) type Verdict = Result<(), &'static str>;
 
 /// The generation of a range and the term of its leader. They order the leaders of a key.
 pub(super) type Reign = (u64, u64);
@@ -30,6 +39,11 @@ pub(super) type Reign = (u64, u64);
 pub(super) struct Audit {
     /// The requests that its leaders have not answered.
     requests: BTreeMap<(NodeId, RequestId), (RangeId, RangeRequest)>,
+    /// The stale reads that its followers have not answered.
+    stale_reads: BTreeMap<(NodeId, RequestId), (RangeId, Arc<Reads>)>,
+    /// The timestamps of the commits that it has told other ranges.
+    pub(super) announced: BTreeMap<CommitId, Timestamp>,
+    pub(super) read_sets: ReadSets,
     /// The timestamps that coordinators have told it.
     decisions: BTreeMap<CommitId, Timestamp>,
     /// The transactions whose fate is with a coordinator.
@@ -63,11 +77,13 @@ pub(super) struct LockedRead {
     pub(super) reign: Reign,
     pub(super) owner: TransactionId,
     /// The number of the call that has read.
-    call: u64,
+    pub(super) call: u64,
     pub(super) token: Token,
     mode: Lock,
     pub(super) key: Bytes,
     pub(super) written_at: Option<Timestamp>,
+    /// Whether the transaction had begun to commit, so that its entry may lack the lock.
+    pub(super) is_late: bool,
 }
 
 impl LockedRead {
@@ -84,11 +100,30 @@ impl LockedRead {
         }
         Some(if downgraded.contains(&self.owner) { Lock::Shared } else { self.mode })
     }
+
+    /// Returns whether its gateway has taken the answer. A late copy of a request may pass other
+    /// keys, and find them locked for a later call.
+    pub(super) fn is_accepted(&self, servers: &[&Server]) -> bool {
+        let LockedRead { owner, call, key, token, .. } = self;
+        servers.iter().any(|it| it.audit.read_sets.has(owner.number, *call, key, *token))
+    }
 }
 
 impl Audit {
     pub(super) fn note_received(&mut self, node: &Node, from: NodeId, message: &Message) {
         match message {
+            Message::Answer(id, answer) if node.gateway.awaits(*id) => {
+                self.read_sets.note_answer(*id, answer, &[]);
+            }
+            Message::ConfirmedAnswer(id, answer, confirmations) if node.gateway.awaits(*id) => {
+                self.read_sets.note_answer(*id, answer, confirmations);
+            }
+            _ => {}
+        }
+        match message {
+            Message::StaleRead(range, id, reads) => {
+                self.stale_reads.insert((from, *id), (*range, reads.clone()));
+            }
             Message::Request(range, Some(id), request) if node.leaders.contains_key(range) => {
                 self.requests.insert((from, *id), (*range, request.clone()));
             }
@@ -122,7 +157,7 @@ impl Audit {
         now: Moment,
         call: u64,
         reply: &Reply,
-    ) -> Result<(), &'static str> {
+    ) -> Verdict {
         let (Some(Timestamp(newest @ 1..)), Reply::Keys(Ok(Response::Read { .. }))) =
             (self.reflected.remove(&call), reply)
         else {
@@ -132,6 +167,32 @@ impl Audit {
         require(has_passed, "a commit that it shows may lie in the future")
     }
 
+    /// Returns what is wrong with the rows of a message. It must come before [`Self::check_sent`].
+    pub(super) fn check_rows(
+        &mut self,
+        (node, drive): (&Node, &Drive),
+        to: NodeId,
+        message: &Message,
+    ) -> Verdict {
+        let (Message::Answer(id, answer) | Message::ConfirmedAnswer(id, answer, _)) = message
+        else {
+            return Ok(());
+        };
+        let stale = self.stale_reads.remove(&(to, *id));
+        let (range, asked, leader) = match (self.requests.get(&(to, *id)), &stale) {
+            (Some((range, RangeRequest::Read(reads))), None) => {
+                (range, (&**reads, None), node.leaders.get(range))
+            }
+            (Some((range, RangeRequest::Try(reads, attempt))), None) => {
+                (range, (&**reads, Some(*attempt)), node.leaders.get(range))
+            }
+            (None, Some((range, reads))) => (range, (&**reads, None), None),
+            _ => return Ok(()),
+        };
+        let Some(group) = node.groups.get(*range) else { return Ok(()) };
+        answers::check((group.machine(), leader), drive, asked, answer)
+    }
+
     /// Returns what is wrong with a message that the node has just sent.
     pub(super) fn check_sent(
         &mut self,
@@ -139,7 +200,8 @@ impl Audit {
         sessions: &BTreeMap<Id, Session>,
         to: NodeId,
         message: &Message,
-    ) -> Result<(), &'static str> {
+    ) -> Verdict {
+        self.read_sets.note_sent(message);
         match message {
             Message::Answer(id, answer) if *answer != Answer::Waiting => {
                 let Some((range, request)) = self.requests.remove(&(to, *id)) else {
@@ -150,7 +212,7 @@ impl Audit {
                 let range = group.machine();
                 let reign = (range.head.generation, group.last().0);
                 let state = leader.with_released(range, |_| true);
-                self.note_locks((&state, drive), reign, id.1, &request, answer);
+                self.note_locks((&state, leader, drive), reign, id.1, &request, answer);
                 self.check_answer(range, reign, &request, answer)
             }
             Message::ConfirmedAnswer(id, answer, confirmations) => {
@@ -168,8 +230,15 @@ impl Audit {
                 self.downgraded.insert(*owner);
                 Ok(())
             }
-            Message::Ranges(groups::Message::Raft(_, raft::Message::AppendReply { .. })) => {
-                Err("it does not wait for its disk")
+            Message::Ranges(groups::Message::Raft(_, raft::Message::AppendReply { .. }))
+            | Message::Started
+            | Message::Unlinked(_) => Err(NOT_DURABLE),
+            Message::Ranges(groups::Message::Raft(..)) if to == node.local.me => Err(NOT_DURABLE),
+            Message::Request(_, _, RangeRequest::Resolve(commit, Some(at), _))
+                if commit.boot > 0 =>
+            {
+                let first = self.announced.entry(*commit).or_insert(*at);
+                require(first == at, "it has announced another timestamp")
             }
             Message::Wounded(id) => require(!id.is_patient(), "the transaction is patient"),
             Message::Request(_, _, RangeRequest::Release(owner)) => {
@@ -201,8 +270,10 @@ impl Audit {
         id: RequestId,
         piece: &Piece,
         sessions: &BTreeMap<Id, Session>,
-    ) -> Result<(), &'static str> {
+    ) -> Verdict {
         self.commits.insert(piece.owner.id, piece.commit);
+        let session = sessions.get(&id_of(piece.owner.id.number));
+        self.read_sets.check_piece(piece, session.is_some_and(|it| it.parts == 0))?;
         let participants = match &piece.step {
             Step::Commit(_, participants) => participants,
             Step::Vote(anchor, vote) if vote.key == anchor => &vote.spans,
@@ -210,7 +281,6 @@ impl Audit {
         };
         let is_vote = matches!(piece.step, Step::Vote(..));
         self.undecided.insert(piece.owner.id, Undecided { request: id, is_vote });
-        let session = sessions.get(&id_of(piece.owner.id.number));
         let is_whole = session.is_none_or(|it| names_all_keys(piece, participants, it));
         require(is_whole, "the transaction has used further keys")
     }
@@ -221,7 +291,7 @@ impl Audit {
         reign: Reign,
         request: &RangeRequest,
         answer: &Answer,
-    ) -> Result<(), &'static str> {
+    ) -> Verdict {
         let outcomes = &range.head.outcomes;
         match (request, answer) {
             (
@@ -256,7 +326,7 @@ impl Audit {
         }
     }
 
-    fn check_confirmation(&mut self, node: &Node, it: &Confirmation) -> Result<(), &'static str> {
+    fn check_confirmation(&mut self, node: &Node, it: &Confirmation) -> Verdict {
         let Some(group) = node.groups.get(it.range) else { return Ok(()) };
         let Some(leader) = node.leaders.get(&it.range) else { return Ok(()) };
         require(leader.floor >= it.until, "its leader may still commit by then")?;
@@ -264,12 +334,7 @@ impl Audit {
         self.note_read(range, (range.head.generation, group.last().0), it.until)
     }
 
-    fn note_read(
-        &mut self,
-        range: &Range,
-        reign: Reign,
-        at: Timestamp,
-    ) -> Result<(), &'static str> {
+    fn note_read(&mut self, range: &Range, reign: Reign, at: Timestamp) -> Verdict {
         let latest = self.served.entry((reign, range.span().clone())).or_default();
         *latest = at.max(*latest);
         require(!range.head.is_frozen, "another range may have its keys")?;
@@ -278,26 +343,21 @@ impl Audit {
 
     fn note_locks(
         &mut self,
-        (range, drive): (&Range, &Drive),
+        (range, leader, drive): (&Range, &Leader, &Drive),
         reign: Reign,
         call: u64,
         request: &RangeRequest,
         answer: &Answer,
     ) {
-        let (reads, locks_absence) = match request {
-            RangeRequest::Read(reads) | RangeRequest::Try(reads, Attempt::Take) => (reads, true),
-            RangeRequest::Try(reads, Attempt::Present) => (reads, false),
+        let (reads, attempt) = match request {
+            RangeRequest::Read(reads) => (reads, None),
+            RangeRequest::Try(reads, attempt) => (reads, Some(*attempt)),
             _ => return,
         };
         let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return };
         let Some((owner, mode)) = reads.locker else { return };
-        for (read, page) in reads.reads.iter().zip(pages) {
-            let key = match (read, page.rows.last()) {
-                _ if page.is_skipped(read) => continue,
-                (_, None) if !locks_absence => continue,
-                (Read::Get(key), _) | (_, Some((key, _))) => key.clone(),
-                _ => continue,
-            };
+        let is_late = leader.locks.owners.get(&owner.id).is_some_and(|it| it.promise.is_some());
+        for key in locked_keys(reads, attempt, pages) {
             if self.locked.len() == KEPT_READS {
                 self.locked.pop_front();
             }
@@ -310,14 +370,16 @@ impl Audit {
                 mode,
                 key,
                 written_at,
+                is_late,
             });
         }
     }
 }
 
+const NOT_DURABLE: &str = "it does not wait for its disk";
 const UNLOGGED: &str = "its log does not have that outcome";
 
-fn check_lease(range: &Range, at: Timestamp) -> Result<(), &'static str> {
+fn check_lease(range: &Range, at: Timestamp) -> Verdict {
     require(at <= range.head.lease.max(range.head.closed), "another leader may write by then")
 }
 
@@ -327,6 +389,6 @@ fn names_all_keys(last: &Piece, participants: &[Span], session: &Session) -> boo
     keys.all(|key| participants.iter().chain([&last.span]).any(|span| span.contains(&key)))
 }
 
-fn require(holds: bool, otherwise: &'static str) -> Result<(), &'static str> {
+pub(super) fn require(holds: bool, otherwise: &'static str) -> Verdict {
     if holds { Ok(()) } else { Err(otherwise) }
 }

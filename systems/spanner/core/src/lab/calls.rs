@@ -5,7 +5,7 @@ use std::time::Duration;
 use model::{NodeId, NodeSet, Out, Process};
 use replica::{MemberChange, MemberError, Operation, ReplicatedCommand, ReplicatedReply, seat};
 use served::Input;
-use spanner_keys::{Refusal, Span};
+use spanner_keys::{Refusal, Span, Timestamp};
 use truetime::Source;
 
 use super::checks::check_cover;
@@ -120,12 +120,15 @@ impl Server {
 
     /// Makes the next call of a transaction.
     pub(super) fn resume(&mut self, id: Id, out: &mut Out<Self>) {
-        let Some(session) = self.sessions.get(&id) else { return };
+        let time = self.running().and_then(|node| node.time.now_if_agreed(out.now()));
+        let Some(session) = self.sessions.get_mut(&id) else { return };
+        session.called_at = Timestamp(time.map_or(0, |it| it.latest));
         let withdraws = session.script.waiting == Waiting::Withdraws;
         if withdraws || (session.is_writing() && session.script.is_cancelled) {
             out.set(Timer::Cancel(id), Duration::ZERO..CANCEL_DELAY);
         }
-        self.call(Caller::Session(id), session.call().into(), out);
+        let call = session.call().into();
+        self.call(Caller::Session(id), call, out);
     }
 
     /// Withdraws the call of a transaction, or aborts it, as its script says.
@@ -186,6 +189,11 @@ impl Server {
         result: Result<spanner_keys::Response, Refusal>,
         out: &mut Out<Self>,
     ) {
+        if let Some(session) = self.sessions.get(&id)
+            && let Err(why) = self.check_result(session, &result, out.now())
+        {
+            out.indicate(Response::Misstates(format!("#{id} gets {result:?}, but {why}.")));
+        }
         let Some(session) = self.sessions.get_mut(&id) else { return };
         let holds_locks =
             matches!(session.script.mode, Mode::Locked(_)) && !session.is_committing();
@@ -208,6 +216,7 @@ impl Server {
         }
         session.feeds.drain(..).for_each(|feed| out.indicate(Response::Fed(id, feed)));
         let abort = spanner_keys::Request::Abort(session.number());
+        self.audit.read_sets.end(session.number());
         self.sessions.remove(&id);
         out.indicate(Response::Ended(id, outcome));
         if holds_locks {

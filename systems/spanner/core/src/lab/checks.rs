@@ -192,7 +192,7 @@ impl Protocol for Server {
         for server in servers {
             let Some(node) = server.running() else { continue };
             let me = node.member.id();
-            if !node.is_idle() {
+            if !node.is_idle() || node.gateway.has_transactions() {
                 return Err(format!("{me} still has a call, a lock or a prepared transaction."));
             }
             if node.misplaced_ranges() > 0 {

@@ -30,8 +30,8 @@ const FOLLOWING: Id = 200_000;
 /// The distance of the reads at the very timestamp of a write, which a follower may have prepared.
 const EXACT: Id = 400_000;
 
-/// The numbers of the requests that follow an election, a split, a merge or a slow job.
-const REACTING: Range<Id> = 300_000..300_150;
+/// The numbers of the requests that follow an election, a split, a merge, a slow job or a race.
+const REACTING: Range<Id> = 300_000..300_200;
 
 /// Most plans have few operations, so the n-th stands for this many divided by n. Their numbers are
 /// `COPY_DISTANCE` apart.
@@ -217,18 +217,19 @@ impl RunClients<'_> {
         }
     }
 
-    /// Plans a change of a range, and rivals of its writers, while a job on its files runs.
+    /// Plans a change of a range, and rivals of its writers, while a job or a request waits.
     fn reshape(&mut self, keys: &Range<Key>, now: u64) {
         let Some(id) = self.unused.next() else { return };
         let mut random = Random::child(self.seed, &format!("reaction {id}"));
         let key = keys.start + random.below(keys.len() as u64) as Key;
         let put = Script::new(Mode::Locked(Lock::Shared), Vec::new(), vec![Change::Put(key)]);
-        let action = match random.below(6) {
+        let action = match random.below(7) {
             // A single key has no room for a split, but an insert may wait for it.
             0..3 if keys.len() == 1 => Action::Run(put),
             0..3 => Action::Split(key),
             3 => Action::Advise(key, Advice::Merge),
             4 => Action::Advise(key, Advice::MoveTo(self.draw_member(&mut random))),
+            5 => Action::Advise(key, Advice::LeadAt(self.draw_member(&mut random))),
             _ => Action::Run(Script::draw_within(keys, &mut random)),
         };
         self.reactions.insert((now, id), (random.bits() as u16, action));

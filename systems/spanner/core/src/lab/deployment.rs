@@ -31,6 +31,12 @@ pub(super) struct Deployment {
     pub(super) slow_jobs: u32,
     /// One in this many jobs on files meets an error of the disk, or none if it is 0.
     pub(super) failing_jobs: u32,
+    /// One in this many steps of transactions begins a race, or none if it is 0.
+    pub(super) races: u32,
+    /// Whether its peers seem to run release 4 until the faults heal.
+    pub(super) is_upgrading: bool,
+    /// Whether it has the served settings. Its states are then too large to copy at every step.
+    pub(super) is_served: bool,
 }
 
 impl Deployment {

@@ -24,6 +24,7 @@ use super::interface::{Record, Response, Timer};
 use super::script::{Key, decode, keys_of};
 use super::server::Server;
 use crate::leader::Leader;
+use crate::names::CommitId;
 use crate::range::{Change, Range, Staged, Version};
 use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
@@ -178,16 +179,39 @@ impl Drive {
     pub(super) fn contents(&self, range: &Range) -> (Vec<Version>, Vec<Vec<Change>>) {
         let retention = range.retention();
         let mut collector = retention.collector(true);
+        let versions = self.kept_versions(range, |entry| collector.keeps(entry));
+        (versions, range.staged.values().map(|it| self.staged_changes(it)).collect())
+    }
+
+    /// Returns the versions of all layers of a replica, with its garbage.
+    pub(super) fn versions(&self, range: &Range) -> Vec<Version> {
+        self.kept_versions(range, |_| true)
+    }
+
+    fn kept_versions(
+        &self,
+        range: &Range,
+        mut keeps: impl FnMut(&lsm::tree::Version<'_>) -> bool,
+    ) -> Vec<Version> {
         let mut versions = Vec::new();
         let mut stream = lsm::tree::Stream::new(&range.versions, Position::FIRST);
         let result = stream.run(&self.view(), |entry| {
-            if collector.keeps(&entry) {
+            if keeps(&entry) {
                 versions.push(Version::of(entry));
             }
             ControlFlow::Continue(())
         });
         result.expect("A replica has all its files.");
-        (versions, range.staged.values().map(|it| self.staged_changes(it)).collect())
+        versions
+    }
+
+    /// Returns the changes of a prepared transaction that are not applied yet.
+    pub(super) fn prepared_changes(&self, range: &Range, commit: CommitId) -> Vec<Change> {
+        let pieces = range.prepared[&commit].pieces.iter();
+        let mut changes = Vec::from_iter(pieces.flat_map(|it| it.changes.list().into_owned()));
+        changes
+            .extend(range.staged.get(&commit).into_iter().flat_map(|it| self.staged_changes(it)));
+        changes
     }
 
     /// Returns a replica whose contents a finished flush would change. Clients soon overwrite such
@@ -206,7 +230,7 @@ impl Drive {
     }
 
     /// Returns the staged writes of a commit that are not applied yet.
-    pub(super) fn staged_changes(&self, staged: &Staged) -> Vec<Change> {
+    fn staged_changes(&self, staged: &Staged) -> Vec<Change> {
         staged.read(usize::MAX, &self.view()).expect("A replica has all its files.").changes
     }
 

@@ -91,7 +91,7 @@ pub enum Response {
     Misstates(String),
     /// The answer to [`Action::Salvage`].
     Salvaged(Id, Remains),
-    /// A job on the files of these keys will take long.
+    /// A job on the files of these keys, or a request for them, may take long.
     Stalls(Range<Key>),
     /// A transaction has read all changes between two times.
     Followed(Id, Box<Follower>),
@@ -139,6 +139,8 @@ pub enum Timer {
     AskTime,
     /// The job on files with this number ends.
     Job(u64),
+    /// The delayed message with this number arrives.
+    Deliver(u64),
 }
 
 /// A record of a server.
@@ -194,7 +196,7 @@ impl Display for Response {
             Response::Fed(id, _) => write!(f, "#{id} has read a feed"),
             Response::Exists(id, key) => write!(f, "#{id} finds key {key}"),
             Response::Leads(keys) => write!(f, "leads {keys:?}"),
-            Response::Stalls(keys) => write!(f, "stalls on the files of {keys:?}"),
+            Response::Stalls(keys) => write!(f, "stalls on {keys:?}"),
             Response::Misstates(why) => f.write_str(why),
             Response::Salvaged(id, it) => write!(f, "#{id} keeps all up to {}", it.proven.0),
             Response::AsksTime(_) => f.write_str("asks for the time"),
@@ -221,6 +223,7 @@ impl Display for Timer {
             Timer::Resume(id) => write!(f, "resume #{id}"),
             Timer::Cancel(id) => write!(f, "cancel #{id}"),
             Timer::Job(number) => write!(f, "end job {number}"),
+            Timer::Deliver(number) => write!(f, "deliver message {number}"),
             Timer::Calm => f.write_str("calm"),
             Timer::AskTime => f.write_str("ask for the time"),
         }

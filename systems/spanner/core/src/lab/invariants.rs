@@ -5,10 +5,13 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use groups::Machine;
 use model::Invariant;
-use spanner_keys::{Lock, Timestamp};
+use spanner_keys::Lock;
 
 use super::audit::{LockedRead, Reign};
+use super::decisions::commits_are_kept;
 use super::disk::{Drive, are_equal};
+use super::entries::forgotten;
+use super::rehearsals::rehearse;
 use super::server::Server;
 use crate::leader::Leader;
 use crate::names::{CommitId, TransactionId};
@@ -30,6 +33,12 @@ pub(super) const ALL: &[Invariant<Server>] = &[
     Invariant { name: "checked inserts hold", holds: checked_inserts_hold },
     Invariant { name: "learners have no clocks", holds: |it| sampled(it, learners_have_no_clocks) },
     Invariant { name: "leaders keep promises", holds: leaders_keep_promises },
+    Invariant {
+        name: "savepoints keep other locks",
+        holds: |it| sampled(it, savepoints_keep_locks),
+    },
+    Invariant { name: "commits are kept", holds: commits_are_kept },
+    Invariant { name: "rehearsals succeed", holds: |it| sampled(it, rehearse) },
 ];
 
 fn sampled(servers: &[&Server], check: Check) -> Result<(), String> {
@@ -89,30 +98,6 @@ fn ranges_forget_nothing(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-fn forgotten(old: &Range, new: &Range) -> Option<&'static str> {
-    let shared = old.span().intersect(new.span())?;
-    let fence =
-        |it: &Range| it.fence(Timestamp(0), Timestamp(u64::MAX), |span| span.overlaps(&shared));
-    let is_open = |commit: &CommitId| new.head.outcomes.get(*commit).is_none();
-    let mut prepared = old
-        .prepared
-        .iter()
-        .filter(|(_, it)| it.locks.iter().any(|(target, _)| target.overlaps(&shared)));
-    if new.head.closed < old.head.closed {
-        Some("the safe time")
-    } else if new.head.horizon < old.head.horizon {
-        Some("the horizon")
-    } else if fence(new) < fence(old) {
-        Some("a fence")
-    } else if old.head.outcomes.recent.keys().any(is_open) {
-        Some("an outcome")
-    } else if prepared.any(|(commit, _)| is_open(commit) && !new.prepared.contains_key(commit)) {
-        Some("a prepared transaction")
-    } else {
-        None
-    }
-}
-
 /// A commit has one outcome everywhere, which no range drops while the gateway may ask for it.
 fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
     let mut open = Vec::new();
@@ -125,7 +110,9 @@ fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
         let outcomes = &range.head.outcomes;
         for (commit, at) in &outcomes.recent {
             let is_aborted = || servers.iter().any(|it| it.audit.aborted.contains(commit));
-            if *seen.entry(commit).or_insert(at) != at || (at.is_some() && is_aborted()) {
+            let mut announced = servers.iter().filter_map(|it| it.audit.announced.get(commit));
+            let is_disputed = at.is_some_and(|at| is_aborted() || announced.any(|it| *it != at));
+            if *seen.entry(commit).or_insert(at) != at || is_disputed {
                 return Err(format!("{id} has another outcome of {commit} than others have."));
             }
         }
@@ -145,6 +132,9 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
         let mut held = Vec::new();
         for (name, owner) in leader.locks.owners.iter().filter(|(name, _)| !name.is_gate()) {
             for (target, mode) in &owner.locks {
+                if leader.locks.conflicts(target, Lock::Exclusive).all(|it| it != *name) {
+                    return Err(format!("A lock of {name} in {id} excludes nobody."));
+                }
                 if has_hashes && name.is_patient() && matches!(target, Target::Span(_)) {
                     continue;
                 }
@@ -170,10 +160,7 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
         }
         for (commit, prepared) in &range.prepared {
             let is_safe = leader.locks.owners.get(&prepared.owner.id).is_some_and(|owner| {
-                let staged = range.staged.get(commit).map(|it| drive.staged_changes(it));
-                let in_memory =
-                    prepared.pieces.iter().flat_map(|it| it.changes.list().into_owned());
-                let mut changes = in_memory.chain(staged.into_iter().flatten());
+                let mut changes = drive.prepared_changes(range, *commit).into_iter();
                 owner.promise.as_ref().is_some_and(|promise| promise.at <= prepared.at)
                     && changes.all(|it| holds(leader, prepared.owner.id, &it.key, Lock::Exclusive))
             });
@@ -218,6 +205,12 @@ fn learners_have_no_clocks(servers: &[&Server]) -> Result<(), String> {
 fn leaders_keep_promises(servers: &[&Server]) -> Result<(), String> {
     let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, &one[0].drive)));
     for ((id, reign, leader, range), drive) in led {
+        let promises = leader.locks.owners.values().filter_map(|it| Some(it.promise.as_ref()?.at));
+        let mut times =
+            promises.chain(leader.released.values().copied()).chain([range.head.closed]);
+        if times.any(|at| leader.floor < at) {
+            return Err(format!("{id} may still write before one of its commits."));
+        }
         for audit in servers.iter().map(|server| &server.audit) {
             for ((earlier, span), at) in &audit.served {
                 if leader.floor < *at && *earlier <= reign && span.overlaps(range.span()) {
@@ -260,7 +253,32 @@ fn is_broken(
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =
         inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, mode));
-    has_changed || !is_handed_over || !holds(leader, read.owner, &read.key, mode)
+    let mut prepared = range.prepared.values().filter(|it| it.owner.id == read.owner);
+    let is_logged = read.is_late || prepared.all(|it| has_lock(&it.locks, &read.key, mode));
+    has_changed || !is_handed_over || !is_logged || !holds(leader, read.owner, &read.key, mode)
+}
+
+/// The lock of a call outlasts a late request of any earlier call, and the return to any later
+/// savepoint. Each is tried on a copy of the leader.
+fn savepoints_keep_locks(servers: &[&Server]) -> Result<(), String> {
+    for (id, _, leader, range) in leaders(servers).filter(|it| !it.2.locks.owners.is_empty()) {
+        for read in servers.iter().flat_map(|server| &server.audit.locked) {
+            let LockedRead { owner, call, key, token, .. } = read;
+            let is_held = leader.locks.owners.get(owner).is_some_and(|it| it.token == *token);
+            if !is_held || !range.span().contains(key) || !read.is_accepted(servers) {
+                continue;
+            }
+            let Some(mode) = read.needed_lock(servers) else { continue };
+            let mut copy = leader.clone();
+            copy.locks.downgrade(*owner, 0..*call);
+            copy.locks.release_calls(*owner, 0..*call);
+            copy.locks.release_calls(*owner, call + 1..u64::MAX);
+            if holds(leader, *owner, key, mode) && !holds(&copy, *owner, key, mode) {
+                return Err(format!("A savepoint could take {} from {owner} in {id}.", Key(key)));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn holds(leader: &Leader, id: TransactionId, key: &Bytes, mode: Lock) -> bool {
@@ -276,11 +294,11 @@ fn has_lock(locks: &[(Target, Lock)], key: &[u8], mode: Lock) -> bool {
     })
 }
 
-fn nodes<'a>(servers: &[&'a Server]) -> impl Iterator<Item = &'a Node> {
+pub(super) fn nodes<'a>(servers: &[&'a Server]) -> impl Iterator<Item = &'a Node> {
     servers.iter().filter_map(|server| server.node.as_ref())
 }
 
-fn leaders<'a>(
+pub(super) fn leaders<'a>(
     servers: &[&'a Server],
 ) -> impl Iterator<Item = (RangeId, Reign, &'a Leader, &'a Range)> {
     nodes(servers).flat_map(|node| {

@@ -25,14 +25,18 @@
 //! Half of the runs draw small limits, and some of those damage files or let the time of day jump.
 //! Jumps of the monotonic clock are not simulated.
 
+mod answers;
 mod audit;
 mod calls;
 mod checks;
 mod clients;
+mod contents;
 mod costs;
+mod decisions;
 mod deployment;
 mod disk;
 mod disturbance;
+mod entries;
 mod feeds;
 mod followers;
 mod history;
@@ -42,12 +46,17 @@ mod monitor;
 mod opacity;
 mod operator;
 mod pace;
+mod races;
+mod read_sets;
 mod regions;
+mod rehearsals;
 mod replay;
+mod replies;
 mod script;
 mod server;
 mod session;
 mod survivors;
+mod upgrade;
 
 use std::time::Duration;
 
@@ -130,7 +139,8 @@ impl Family<Server> for Databases {
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
-            64..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
+            64..67 => Action::Run(Script::draw_poll(random)),
+            67..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
             61..64 => Action::Run(Script::draw_return(random)),
             47..51 => Action::Run(Script::draw_load(random)),
             51..59 => Action::Run(Script::draw_inserts(random)),
@@ -194,7 +204,7 @@ parameters! {
         /// Whether clients remove many keys, the retention is the shortest, and garbage causes no
         /// merge of files. Old removals then lie in newer files than the versions that they hide.
         removals: bool = false => [true],
-        /// Whether clients read all changes between two times, as a continuous backup does.
+        /// Whether many clients read all changes between two times, as a continuous backup does.
         polls: bool = false,
         /// The size of a block of a file, in bytes.
         block_bytes: usize = 64 => [1, 400],
@@ -215,6 +225,11 @@ parameters! {
         hashed_locks: usize = 0 => [2, 1_000],
         /// The weight of the applied commands that the cluster's own log keeps for others.
         log_weight: usize = KEPT_WEIGHT => [1],
+        /// One in this many steps of transactions meets a fault that is aimed at it. With 0, none
+        /// does.
+        races: u32 = 16 => [0, 5],
+        /// Whether each node takes its peers for nodes of release 4, until the faults heal.
+        upgrading: bool = false => [false, false, true],
     }
 }
 
@@ -282,6 +297,9 @@ impl Exhibit for Server {
             skew,
             slow_jobs,
             failing_jobs,
+            races: if lab.own.served { 0 } else { lab.own.races },
+            is_upgrading: lab.own.upgrading && founders > 1,
+            is_served: lab.own.served,
         })
     }
 

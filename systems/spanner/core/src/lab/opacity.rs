@@ -24,6 +24,13 @@ pub(super) fn check(history: &History, versions: &Versions) -> Result<(), String
         }
     }
     for (id, key) in &history.duplicates {
+        let script = &history.transactions[id].script;
+        if script.inserts_twice() {
+            continue;
+        }
+        if script.inserted_keys().all(|it| it != *key) {
+            return Err(format!("#{id} finds a value in key {key}, which it may overwrite."));
+        }
         let first = history.acknowledged_before(&history.transactions[id]);
         let later = versions.get(key).into_iter().flat_map(|it| it.range(first..));
         let unknown = doubtful.iter().filter(|(other, _)| other == key).map(|(_, value)| value);

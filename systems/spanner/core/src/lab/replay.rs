@@ -31,10 +31,7 @@ pub(super) fn check(history: &History) -> Result<(), String> {
         let (script, at) = (&transaction.script, at.0);
         // A commit reads the state before its own writes, and an insert reads its key.
         let time = at - u64::from(!script.changes.is_empty());
-        let inserted = script.changes.iter().filter_map(|change| match change {
-            Change::Insert(key) => Some((*key, None)),
-            _ => None,
-        });
+        let inserted = script.inserted_keys().map(|key| (key, None));
         for (key, value) in seen.iter().copied().chain(inserted) {
             let last = versions.get(&key).and_then(|it| it.range(..=time).next_back());
             let (since, (writer, expected)) = last.map_or((0, (0, None)), |(at, it)| (*at, *it));

@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::ops::Range;
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 use model::Random;
 use serde::{Deserialize, Serialize};
 use spanner_keys::{Filters, Lock, Packed, Span, Timestamp, Write};
+
+use crate::spans::Keys;
 
 /// The number of a request. A transaction writes its own number, so a value names its writer.
 pub type Id = u64;
@@ -115,6 +118,8 @@ pub enum Step {
         /// The time that it looks back, in milliseconds.
         millis: u16,
     },
+    /// Reads these keys without locks, in the session of a transaction that may have some.
+    Glance(Vec<Key>),
 }
 
 /// A write of a transaction.
@@ -212,13 +217,7 @@ impl Script {
             _ => 1 + random.below(3),
         };
         let mut script = Script::new(mode, steps, Vec::new());
-        for _ in 0..count {
-            let change = match draw_change(random) {
-                Change::Insert(key) if script.writes(0).contains_key(&key) => Change::Put(key),
-                change => change,
-            };
-            script.changes.push(change);
-        }
+        script.changes.extend((0..count).map(|_| draw_change(random)));
         if is_locked && random.chance(1, 12) {
             script.steps.push(Step::RollBack);
         }
@@ -344,6 +343,28 @@ impl Script {
         }
         writes
     }
+
+    /// Returns the keys that must have no value before its commit.
+    pub(super) fn inserted_keys(&self) -> impl Iterator<Item = Key> {
+        self.inserts().filter(|(_, earlier)| earlier.is_none()).map(|(key, _)| key)
+    }
+
+    /// Returns whether it must fail, because it inserts a key that it has given a value.
+    pub(super) fn inserts_twice(&self) -> bool {
+        self.inserts()
+            .any(|(_, earlier)| matches!(earlier, Some(Change::Put(_) | Change::Insert(_))))
+    }
+
+    /// Returns the inserted keys, each with its last earlier change.
+    fn inserts(&self) -> impl Iterator<Item = (Key, Option<&Change>)> {
+        self.changes.iter().enumerate().filter_map(|(place, change)| {
+            let &Change::Insert(key) = change else { return None };
+            let writes = |it: &&Change| {
+                it.key() == Some(key) || matches!(it, Change::Clear(keys) if keys.contains(&key))
+            };
+            Some((key, self.changes[..place].iter().rfind(writes)))
+        })
+    }
 }
 
 impl Change {
@@ -390,9 +411,15 @@ pub fn encode(key: Key) -> Bytes {
     format!("{key:05}").into()
 }
 
-/// Returns the span of some keys.
+/// Returns the span of some keys. It has no end if they include the last key of a random run.
 pub fn span(keys: &Range<Key>) -> Span {
-    Span { start: encode(keys.start), end: Some(encode(keys.end)) }
+    Span { start: encode(keys.start), end: (keys.end != KEYS).then(|| encode(keys.end)) }
+}
+
+/// Returns the bytes of the keys of a random run that lie in a span.
+pub(super) fn keys_in(span: &Span) -> impl Iterator<Item = &'static Bytes> {
+    static ALL: LazyLock<Vec<Bytes>> = LazyLock::new(|| (0..KEYS).map(encode).collect());
+    ALL.iter().filter(|key| span.contains(key))
 }
 
 /// Returns the keys of a random run that are about those of a span. There is at least one.
@@ -408,7 +435,7 @@ pub fn decode<T: std::str::FromStr>(bytes: &[u8]) -> Option<T> {
 }
 
 /// Returns the value that a transaction writes. Sizes differ, so that ranges grow and shrink.
-fn value(id: Id) -> Bytes {
+pub(super) fn value(id: Id) -> Bytes {
     format!("{id:<width$}", width = (id % 5 * 10) as usize).into()
 }
 
@@ -420,7 +447,7 @@ fn draw_key(random: &mut Random) -> Key {
     }
 }
 
-fn draw_keys(first: Key, random: &mut Random) -> Range<Key> {
+pub(super) fn draw_keys(first: Key, random: &mut Random) -> Range<Key> {
     let start = first + random.below((KEYS - first).into()) as Key;
     start..start + 1 + random.below((KEYS - start).into()) as Key
 }
@@ -432,6 +459,9 @@ fn draw_step(mode: Mode, random: &mut Random) -> Step {
             return step((0..=random.below(3)).map(|_| draw_key(random)).collect());
         }
         Mode::Locked(_) if random.chance(1, 8) => return Step::GetPresent(draw_key(random)),
+        Mode::Locked(_) if random.chance(1, 8) => {
+            return Step::Glance(vec![draw_key(random), draw_key(random)]);
+        }
         Mode::Past(_) if random.chance(1, 2) => {
             let millis = 100 << random.below(5);
             if random.chance(1, 3) {
@@ -486,6 +516,7 @@ impl Display for Script {
             match step {
                 Step::RollBack => f.write_str(" roll back")?,
                 Step::Get(keys) => write!(f, " get {keys:?}")?,
+                Step::Glance(keys) => write!(f, " glance at {keys:?}")?,
                 Step::GetPresent(key) => write!(f, " get {key} if present")?,
                 Step::Undo(keys) => write!(f, " lock and unlock {keys:?}")?,
                 Step::Downgrade(keys) => write!(f, " get and downgrade {keys:?}")?,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
+use protocols_order::raft;
 use served::{Connection, Exit, Input, Output, Peers, Served};
 use simulator::timed::MILLIS;
 use spanner_keys::Timestamp;
@@ -11,13 +12,15 @@ use spanner_keys::Timestamp;
 use super::audit::{Audit, Reign};
 use super::calls::Caller;
 use super::deployment::Deployment;
-use super::disk::Drive;
+use super::disk::{Drive, are_equal};
 use super::disturbance::Disturbed;
+use super::entries;
 use super::interface::{Members, Message, Record, Request, Response, Timer};
 use super::pace::Pace;
+use super::races::Races;
 use super::script::{Id, Outcome, keys_of};
 use super::session::Session;
-use crate::{Counts, Node, RangeId};
+use crate::{Counts, Node, Range, RangeId};
 
 /// The steps with records after which a running node writes a checkpoint. The simulator does that
 /// only at a crash, so no record of the same start would follow one.
@@ -46,6 +49,7 @@ pub struct Server {
     /// The time up to which its sessions know the fences.
     pub(super) known: Timestamp,
     pub(super) disturbed: Option<Disturbed>,
+    pub(super) races: Races,
     /// Whether it drops the ceilings of TrueTime. A node saves them as long as it runs, and they
     /// would hide any other record that it saves at rest.
     pub(super) is_resting: bool,
@@ -79,6 +83,7 @@ impl Server {
             last_call: 0,
             known: Timestamp::default(),
             disturbed: None,
+            races: Races::default(),
             is_resting: false,
             clock_error: 0,
             has_healed: false,
@@ -145,6 +150,11 @@ impl Server {
                     out.indicate(Response::Misstates(format!("{me} replies to #{id}, but {why}.")));
                 }
             }
+            if let Effect::Save(crate::Record::Ranges(groups::Record::Raft(id, record))) = effect
+                && matches!(record, raft::Record::Entries { .. })
+            {
+                self.observe_entries(*id, out);
+            }
             if let Effect::Indicate(Output::Peers(peers)) = effect {
                 self.peers = peers.clone();
                 self.callers.clear();
@@ -182,7 +192,12 @@ impl Server {
     /// Checks a message of the node, and tells the clients of each new leader, split and merge.
     fn observe_sent(&mut self, to: NodeId, message: &crate::Message, out: &mut Out<Self>) {
         let node = self.node.as_ref().expect("A node has sent it.");
-        if let Err(why) = self.audit.check_sent((node, &self.drive), &self.sessions, to, message) {
+        let mut verdict = self.check_format(message);
+        if !self.deployment.is_served {
+            verdict = verdict.and(self.audit.check_rows((node, &self.drive), to, message));
+        }
+        let statement = self.audit.check_sent((node, &self.drive), &self.sessions, to, message);
+        if let Err(why) = verdict.and(statement) {
             out.indicate(Response::Misstates(format!(
                 "{} sends `{message}`, but {why}.",
                 node.local.me
@@ -194,6 +209,18 @@ impl Server {
                     out.indicate(Response::Leads(keys_of(&route.span)));
                 }
             }
+        }
+    }
+
+    /// Checks the entries that the node has saved, if it has appended them itself.
+    fn observe_entries(&self, id: RangeId, out: &mut Out<Self>) {
+        let node = self.node.as_ref().expect("A node has saved them.");
+        if !self.deployment.is_served
+            && node.leaders.contains_key(&id)
+            && let Some(group) = node.groups.get(id)
+            && let Err(why) = entries::check(node, group, out.now())
+        {
+            out.indicate(Response::Misstates(why));
         }
     }
 
@@ -270,8 +297,60 @@ impl Server {
         }
         let Some(records) = self.running().and_then(Served::checkpoint) else { return };
         out.save(Record::Checkpoint);
-        records.for_each(|record| out.save(Record::Node(record)));
+        let mut copy = self.first_node().expect("The disk has an owner.");
+        for record in records {
+            copy.recover(record.clone());
+            out.save(Record::Node(record));
+        }
+        if !self.deployment.is_served && !self.has_states_of(&copy) {
+            out.indicate(Response::Misstates(format!("A checkpoint changes {}.", copy.local.me)));
+        }
         self.saves = 0;
+    }
+
+    /// Returns whether its node has the replicas and the incoming states of another one.
+    fn has_states_of(&self, other: &Node) -> bool {
+        let node = self.node.as_ref().expect("The disk has an owner.");
+        let [own, others] = [node, other].map(|node| {
+            let incoming = node.groups.incoming_states().map(|(id, range)| (id, 0, range));
+            Vec::from_iter(node.replicas().chain(incoming))
+        });
+        let is_same = |(own, other): (&(RangeId, u64, &Range), &(RangeId, u64, &Range))| {
+            (own.0, own.1) == (other.0, other.1)
+                && are_equal((own.2, &self.drive), (other.2, &self.drive))
+        };
+        own.len() == others.len() && own.iter().zip(&others).all(is_same)
+    }
+
+    /// Returns the owner of the disk before its first record.
+    fn first_node(&self) -> Option<Node> {
+        let joiner = self.joined.as_ref().map(|members| self.deployment.joiner(members));
+        joiner.or_else(|| self.deployment.founder())
+    }
+
+    /// Handles a message that no fault has held back.
+    pub(super) fn deliver(&mut self, address: NodeId, message: Message, out: &mut Out<Self>) {
+        match message {
+            Message::Node(from, to, _) if self.peers.removed.contains(&from) && from != to => {
+                out.send(address, Message::Refused(to, from));
+            }
+            Message::Node(from, to, mut it) if self.runs(to) => {
+                self.backdate(&mut it);
+                self.callers.insert(from);
+                if let crate::Message::Unlinked(files) = &it {
+                    self.drive.note_durable(files);
+                }
+                self.audit.note_received(self.node.as_ref().expect("It runs."), from, &it);
+                self.with_node(out, |node, out| node.message(from, it, out));
+            }
+            Message::Refused(by, to) if self.runs(to) => {
+                self.report(Connection::RemovedBy(by), out);
+            }
+            Message::Stopped(member) => self.restart(member, out),
+            Message::Timed(began) => self.end_timed_sync(began, out),
+            Message::Synced(id) => out.indicate(Response::Answer(id, true)),
+            Message::Node(..) | Message::Refused(..) => {}
+        }
     }
 
     fn runs(&self, member: NodeId) -> bool {
@@ -295,10 +374,7 @@ impl Process for Server {
                 self.drive.empty();
             }
             Record::File(name, content) => self.drive.recover(name, content),
-            Record::Checkpoint => {
-                let joiner = self.joined.as_ref().map(|members| self.deployment.joiner(members));
-                self.node = joiner.or_else(|| self.deployment.founder());
-            }
+            Record::Checkpoint => self.node = self.first_node(),
         }
     }
 
@@ -337,26 +413,8 @@ impl Process for Server {
     }
 
     fn message(&mut self, address: NodeId, message: Message, out: &mut Out<Self>) {
-        match message {
-            _ if !self.lets_pass(address, &message) => {}
-            Message::Node(from, to, _) if self.peers.removed.contains(&from) && from != to => {
-                out.send(address, Message::Refused(to, from));
-            }
-            Message::Node(from, to, it) if self.runs(to) => {
-                self.callers.insert(from);
-                if let crate::Message::Unlinked(files) = &it {
-                    self.drive.note_durable(files);
-                }
-                self.audit.note_received(self.node.as_ref().expect("It runs."), from, &it);
-                self.with_node(out, |node, out| node.message(from, it, out));
-            }
-            Message::Refused(by, to) if self.runs(to) => {
-                self.report(Connection::RemovedBy(by), out);
-            }
-            Message::Stopped(member) => self.restart(member, out),
-            Message::Timed(began) => self.end_timed_sync(began, out),
-            Message::Synced(id) => out.indicate(Response::Answer(id, true)),
-            Message::Node(..) | Message::Refused(..) => {}
+        if self.lets_pass(address, &message) && self.race(address, &message, out) {
+            self.deliver(address, message, out);
         }
     }
 
@@ -369,6 +427,7 @@ impl Process for Server {
             Timer::Resume(id) => self.resume(id, out),
             Timer::Cancel(id) => self.cancel(id, out),
             Timer::Job(number) => self.end_job(number, out),
+            Timer::Deliver(number) => self.deliver_delayed(number, out),
             Timer::Calm => self.end_disturbance(out),
             Timer::AskTime => self.ask_time(out),
         }

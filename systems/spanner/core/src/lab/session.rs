@@ -12,6 +12,7 @@ use super::feeds::Feed;
 use super::followers::Follower;
 use super::script::{
     Change, Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
+    value,
 };
 
 /// The bit in the number of a transaction that unlocks or downgrades.
@@ -40,7 +41,9 @@ pub(super) struct Session {
     follower: Option<Follower>,
     pub(super) followers: Vec<Follower>,
     /// The number of parts of its commit that have succeeded.
-    parts: usize,
+    pub(super) parts: usize,
+    /// TrueTime's `latest` at the start of its last call, or 0 if the node had no time.
+    pub(super) called_at: Timestamp,
 }
 
 /// The progress of a step that unlocks or downgrades.
@@ -71,6 +74,7 @@ impl Session {
             follower: None,
             followers: Vec::new(),
             parts: 0,
+            called_at: Timestamp(0),
         }
     }
 
@@ -80,6 +84,12 @@ impl Session {
         let has_savepoints = self.script.steps.iter().any(goes_back);
         let number = if has_savepoints { self.id | HAS_SAVEPOINTS } else { self.id };
         if self.script.is_patient { number | PATIENT } else { number }
+    }
+
+    /// Returns the bytes of the keys and values that its commit sets.
+    pub(super) fn least_weight(&self) -> u64 {
+        let set = self.script.writes(self.id).into_iter().filter(|(_, it)| it.is_some());
+        set.map(|(key, _)| (encode(key).len() + value(self.id).len()) as u64).sum()
     }
 
     /// Returns whether the next call is the commit, or a part of it.
@@ -111,6 +121,10 @@ impl Session {
             (Some(Step::GetPresent(key)), View::Locked(transaction, lock)) => {
                 let view = View::Present(transaction, lock);
                 return Request::Read { view, known, reads: gets(&[*key]) };
+            }
+            (Some(Step::Glance(keys)), _) => {
+                let view = View::Unlocked(self.id, None);
+                return Request::Read { view, known, reads: gets(keys) };
             }
             (Some(Step::GetPresent(key)), _) => gets(&[*key]),
             (Some(Step::Unchanged { key, millis }), _) => {
@@ -227,6 +241,11 @@ impl Session {
                     self.script.steps.get(self.step) =>
             {
                 self.feeds.push(Feed::unchanged(key, self.feed_times(millis).start, at));
+                self.leave_step()
+            }
+            Ok(Response::Read { at: Some(_), .. })
+                if matches!(self.script.steps.get(self.step), Some(Step::Glance(_))) =>
+            {
                 self.leave_step()
             }
             Ok(Response::Read { at, pages }) if !is_writing => {

@@ -59,6 +59,10 @@ impl Process for Node {
     }
 
     fn check_disk(&self, disk: &Node) -> Result<(), String> {
+        let stage = |it: &Node| (it.local.boot, it.upgrade.has_staging, it.upgrade.is_finalized);
+        if stage(disk) != stage(self) {
+            return Err("another start, or another stage of the upgrade".into());
+        }
         self.member.check_disk(&disk.member)?;
         self.time.check_disk(&disk.time)?;
         self.groups.check_disk(&disk.groups)

@@ -1,0 +1,161 @@
+//! Runs rare operations on copies of the states that a run has reached.
+//!
+//! Few real splits meet a vote, staged writes or a flush, and few real scans meet the files that a
+//! split and a merge have left. A rehearsal brings about that meeting, and changes nothing.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use groups::Machine;
+use lsm::table::Cache;
+use lsm::tree::{Pins, Reader};
+use model::Random;
+use spanner_keys::{Read, Scan, Span, Timestamp};
+
+use super::audit::{Verdict, require};
+use super::contents::{Contents, Fact};
+use super::disk::Drive;
+use super::entries::check_step;
+use super::script::{draw_keys, keys_in, span};
+use super::server::Server;
+use crate::local::Local;
+use crate::range::{Budget, RangeCommand, RangePart};
+use crate::spans::Keys;
+use crate::{Range, RangeId};
+
+/// The scans of each state.
+const SCANS: usize = 3;
+
+/// The files and the settings of a server, and the source of a rehearsal's choices.
+struct Rehearsal<'a> {
+    drive: &'a Drive,
+    local: &'a Local,
+    random: Random,
+}
+
+/// Reads, splits and merges one replica.
+pub(super) fn rehearse(servers: &[&Server]) -> Result<(), String> {
+    let nodes = servers.iter().filter_map(|it| Some((it.node.as_ref()?, &it.drive)));
+    let replicas = Vec::from_iter(nodes.flat_map(|(node, drive)| {
+        node.replicas().map(move |(id, slot, range)| (id, slot, range, &node.local, drive))
+    }));
+    let mut random = Random::new(replicas.iter().map(|it| it.1 + it.3.now).sum());
+    let busy = Vec::from_iter(replicas.iter().copied().filter(|it| !it.2.prepared.is_empty()));
+    let choices = if !busy.is_empty() && random.chance(1, 2) { &busy } else { &replicas };
+    let choice = choices.get(random.below(choices.len().max(1) as u64) as usize);
+    let Some(&(id, _, range, local, drive)) = choice else { return Ok(()) };
+    let result = Rehearsal { drive, local, random }.run(range);
+    result.map_err(|why| format!("In a rehearsal with {id} at {}, {why}.", local.me))
+}
+
+impl Rehearsal<'_> {
+    fn run(&mut self, range: &Range) -> Result<(), String> {
+        let whole = Contents::of(range, self.drive);
+        whole.check_times()?;
+        self.scan(&whole)?;
+        let keys = Vec::from_iter(keys_in(range.span()).filter(|key| **key > range.span().start));
+        if keys.is_empty() || range.head.is_frozen {
+            return Ok(());
+        }
+        let key = keys[self.random.below(keys.len() as u64) as usize].clone();
+        let closed = range.head.closed;
+        let split = RangeCommand::Split {
+            key,
+            range: RangeId(u64::MAX),
+            is_pinned: false,
+            closed,
+            locks: Vec::new(),
+        };
+        let mut left = range.clone();
+        let (_, mut right) = left.apply(&split, &None).1.expect("A split makes a range.");
+        let facts = whole.facts(self.drive);
+        for half in [&left, &right] {
+            check_step(range, &split, half)?;
+            let own = facts.iter().filter(|(key, _)| half.span().contains(key));
+            self.expect(half, own.cloned().collect(), "a half differs from the whole")?;
+        }
+        if !right.prepared.is_empty() {
+            return Ok(());
+        }
+        right.apply(&RangeCommand::Freeze(closed), &None);
+        self.merge(left, &right, facts)
+    }
+
+    /// Merges two halves again. In half of the cases, the right one has lost all its versions, which
+    /// the files of the left one may still have.
+    fn merge(
+        &mut self,
+        left: Range,
+        right: &Range,
+        mut facts: BTreeSet<(Bytes, Fact)>,
+    ) -> Result<(), String> {
+        let limit = self.local.settings.groups.part_bytes;
+        let mut parts = right.read_parts(limit, &self.drive.view()).map_err(|it| it.to_string())?;
+        if self.random.chance(1, 2) {
+            parts.retain(|part| !matches!(part, RangePart::Versions(_)));
+            facts.retain(|(key, it)| left.span().contains(key) || !matches!(it, Fact::Version(..)));
+        }
+        let absorb = RangeCommand::Absorb(Arc::new(parts));
+        let mut merged = left.clone();
+        merged.apply(&absorb, &None);
+        check_step(&left, &absorb, &merged)?;
+        check_step(right, &absorb, &merged)?;
+        Ok(self.expect(&merged, facts, "a merge differs from its halves")?)
+    }
+
+    fn expect(
+        &mut self,
+        range: &Range,
+        facts: BTreeSet<(Bytes, Fact)>,
+        otherwise: &'static str,
+    ) -> Verdict {
+        let contents = Contents::of(range, self.drive);
+        require(contents.facts(self.drive) == facts, otherwise)?;
+        self.scan(&contents)
+    }
+
+    /// Runs some scans with an empty cache, each at the time of a version or just before it.
+    fn scan(&mut self, contents: &Contents<'_>) -> Verdict {
+        let head = &contents.range.head;
+        for _ in 0..SCANS {
+            let random = &mut self.random;
+            let keys = span(&draw_keys(0, random)).intersect(&head.span);
+            let place = random.below(contents.versions.len() as u64 + 1) as usize;
+            let time = contents.versions.get(place).map_or(u64::MAX, |it| it.at.0);
+            let at = head.horizon.max(Timestamp(time - random.below(2)));
+            let scan = Scan {
+                span: keys.unwrap_or_else(|| head.span.clone()),
+                is_reversed: random.chance(1, 2),
+                limit: [1, 3, 100][random.below(3) as usize],
+                filter: None,
+            };
+            self.check_scan(contents, &scan, at)?;
+        }
+        Ok(())
+    }
+
+    fn check_scan(&self, contents: &Contents<'_>, scan: &Scan, at: Timestamp) -> Verdict {
+        let (no_cache, files) = (Cache::default(), self.drive.view());
+        let mut pins = Pins::new();
+        let mut rest: Option<Span> = Some(scan.span.clone());
+        while let Some(span) = rest.clone() {
+            let read = Read::Scan(Scan { span, ..scan.clone() });
+            let mut reader = Reader::new(&no_cache, &pins);
+            let mut budget = Budget::new(&self.local.settings);
+            let seen =
+                contents.range.read(&read, (at, self.local.scanner), &mut budget, &mut reader);
+            let fetches = reader.into_fetches();
+            if let Ok(seen) = seen {
+                let seen = seen.ok_or("a range refuses its own keys")?;
+                let newest = contents.check_page(&read, at, &seen.page)?;
+                require(newest <= seen.newest, "a page shows a later commit")?;
+                rest = seen.page.rest;
+            }
+            for fetch in fetches {
+                pins.extend(fetch.run(&files).expect("A replica has all its files."));
+            }
+        }
+        Ok(())
+    }
+}
