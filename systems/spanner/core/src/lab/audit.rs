@@ -212,7 +212,7 @@ impl Audit {
                 let range = group.machine();
                 let reign = (range.head.generation, group.last().0);
                 let state = leader.with_released(range, |_| true);
-                self.note_locks((&state, leader, drive), reign, id.1, &request, answer);
+                self.note_locks((&state, leader, drive), reign, id.1, &request, answer)?;
                 self.check_answer(range, reign, &request, answer)
             }
             Message::ConfirmedAnswer(id, answer, confirmations) => {
@@ -348,16 +348,23 @@ impl Audit {
         call: u64,
         request: &RangeRequest,
         answer: &Answer,
-    ) {
+    ) -> Verdict {
         let (reads, attempt) = match request {
             RangeRequest::Read(reads) => (reads, None),
             RangeRequest::Try(reads, attempt) => (reads, Some(*attempt)),
-            _ => return,
+            _ => return Ok(()),
         };
-        let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return };
-        let Some((owner, mode)) = reads.locker else { return };
+        let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return Ok(()) };
+        let Some((owner, mode)) = reads.locker else { return Ok(()) };
         let is_late = leader.locks.owners.get(&owner.id).is_some_and(|it| it.promise.is_some());
         for key in locked_keys(reads, attempt, pages) {
+            let closes = |it: &LockedRead| {
+                let gate = leader.locks.owners.get(&it.owner);
+                it.owner.is_gate()
+                    && it.key == key
+                    && gate.is_some_and(|gate| gate.token == it.token && gate.age < owner.age)
+            };
+            require(owner.id.is_gate() || !self.locked.iter().any(closes), "an older gate has it")?;
             if self.locked.len() == KEPT_READS {
                 self.locked.pop_front();
             }
@@ -373,6 +380,7 @@ impl Audit {
                 is_late,
             });
         }
+        Ok(())
     }
 }
 

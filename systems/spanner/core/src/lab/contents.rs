@@ -81,12 +81,17 @@ impl<'a> Contents<'a> {
         Ok(if newest > head.horizon { newest } else { Timestamp(0) })
     }
 
-    /// Checks that the times in the head bound all versions.
+    /// Checks that the times in the head bound all versions, and that garbage awaits a collection.
     pub(super) fn check_times(&self) -> Verdict {
         let head = &self.range.head;
         let newest = self.versions.iter().map(|it| it.at).max().unwrap_or_default();
         require(newest <= head.closed, "a version is after the safe time")?;
-        require(newest <= head.changed, "a version is after the last change")
+        require(newest <= head.changed, "a version is after the last change")?;
+        let is_collected = head.changed <= head.horizon
+            && head.sweep.is_none()
+            && self.range.versions.is_only_memtable();
+        let has_garbage = self.versions.array_windows().any(|[one, next]| one.key == next.key);
+        require(!is_collected || !has_garbage, "no collection will drop an old version")
     }
 
     /// Returns all that the state knows about single keys.

@@ -1,14 +1,17 @@
 //! Checks each entry that a leader appends, by applying it to a copy of the state.
 
+use std::collections::BTreeMap;
+
 use groups::{Group, Machine};
 use model::Moment;
 use spanner_keys::{Lock, Span, Timestamp};
 
 use super::audit::{Verdict, require};
+use crate::leader::Leader;
 use crate::names::CommitId;
 use crate::range::{Preparation, Prepared, RangeCommand, Target, Writes};
 use crate::spans::Keys;
-use crate::{Node, Range};
+use crate::{Node, Range, RangeId};
 
 /// Returns what is wrong with the entries that a leader has not applied yet.
 pub(super) fn check(node: &Node, group: &Group<Range>, now: Moment) -> Result<(), String> {
@@ -20,6 +23,31 @@ pub(super) fn check(node: &Node, group: &Group<Range>, now: Moment) -> Result<()
         check_command(node, &old, command, now)
             .and_then(|()| heirs.try_for_each(|new| check_step(&old, command, new)))
             .map_err(|why| format!("{} appends `{command}`, but {why}.", node.local.me))?;
+    }
+    Ok(())
+}
+
+/// Returns the latest horizon in the entries that a node's leaders have appended or deferred.
+pub(super) fn horizons(node: &Node) -> BTreeMap<RangeId, Timestamp> {
+    let latest = |(id, leader): (&RangeId, &Leader)| {
+        let group = node.groups.get(*id).expect("A leader has a replica.");
+        let commands = group.logged_commands().chain(&leader.backlog);
+        let horizons = commands.filter_map(|command| match command {
+            RangeCommand::Collect(horizon, _) => Some(*horizon),
+            _ => None,
+        });
+        (*id, horizons.fold(group.machine().head.horizon, Ord::max))
+    };
+    node.leaders.iter().map(latest).collect()
+}
+
+/// Checks that a tick has raised no horizon beyond a time that the node's own clients hold.
+pub(super) fn check_hold(node: &Node, before: &BTreeMap<RangeId, Timestamp>) -> Result<(), String> {
+    let Some(hold) = node.gateway.hold() else { return Ok(()) };
+    for (id, horizon) in horizons(node) {
+        if before.get(&id).is_some_and(|earlier| horizon > hold.max(*earlier)) {
+            return Err(format!("{id} collects the time {}, which a client reads.", hold.0));
+        }
     }
     Ok(())
 }

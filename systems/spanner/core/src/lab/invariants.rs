@@ -142,6 +142,7 @@ fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
                     && range.span().contains(key)
                     && leader.locks.hashed.iter().any(|it| {
                         it.owner != *name
+                            && !it.owner.is_gate()
                             && it.mode.max(*mode) == Lock::Exclusive
                             && it.may_overlap(target)
                     })
@@ -247,8 +248,8 @@ fn is_broken(
     }
     let Some(mode) = read.needed_lock(servers) else { return false };
     let state = leader.with_released(range, |it| it.has_key(&read.key));
-    let has_changed =
-        owner.promise.is_none() && drive.written_at(&state, &read.key) != read.written_at;
+    let excludes_writers = owner.promise.is_none() && !read.owner.is_gate();
+    let has_changed = excludes_writers && drive.written_at(&state, &read.key) != read.written_at;
     // The next leader would accept the token too.
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =

@@ -139,6 +139,7 @@ impl Family<Server> for Databases {
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
+            76 => Action::Run(Script::draw_gate(random)),
             64..67 => Action::Run(Script::draw_poll(random)),
             67..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
             61..64 => Action::Run(Script::draw_return(random)),

@@ -22,6 +22,8 @@ const DELAYS: [Range<Duration>; 4] =
     [millis(0, 3), millis(0, 50), millis(100, 400), millis(400, 1_200)];
 /// The time for which the log of a range stands still. It outlasts a poll and some repetitions.
 const STALL: Duration = Duration::from_millis(300);
+/// The time for which a gateway hears no other clock. It outlasts its time, and a short patience.
+const DEAFNESS: Duration = Duration::from_millis(1_500);
 /// The messages that a server keeps, to repeat one of them.
 const KEPT_MESSAGES: usize = 6;
 /// One in this many of the rare messages begins a race, if any message does.
@@ -39,6 +41,8 @@ pub(super) struct Races {
     last_number: u64,
     /// The times until which the messages of some logs wait.
     stalls: BTreeMap<RangeId, Moment>,
+    /// The time until which the messages of other clocks are lost.
+    deaf_until: Moment,
 }
 
 impl Server {
@@ -56,6 +60,9 @@ impl Server {
             let rest = end - out.now();
             self.deliver_after(rest..rest, (address, message.clone()), out);
             return false;
+        }
+        if matches!(inner, crate::Message::Clock(_)) {
+            return out.now() >= self.races.deaf_until;
         }
         let Some(odds) = odds(inner, self.deployment.races) else { return true };
         if self.races.recent.len() == KEPT_MESSAGES {
@@ -93,8 +100,11 @@ impl Server {
     }
 
     /// Lets any of three things meet a request: its range's log stalls, clients change that range,
-    /// and its transaction is given up.
+    /// and its transaction is given up. The gateway of an outcome may lose the time instead.
     fn interfere(&mut self, me: NodeId, message: &crate::Message, out: &mut Out<Self>) {
+        if matches!(message, crate::Message::Answer(_, Answer::Outcome(_))) && out.choose(8) == 1 {
+            self.races.deaf_until = out.now() + DEAFNESS;
+        }
         let crate::Message::Request(id, _, request) = message else { return };
         let Some(group) = self.running().and_then(|node| node.groups.get(*id)) else { return };
         let keys = match request {

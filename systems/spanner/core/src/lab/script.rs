@@ -46,6 +46,9 @@ pub struct Script {
     /// The number of writes in each later part of its commit, or 0 if that is one call.
     #[serde(default)]
     pub part_size: u8,
+    /// Whether it is a [gate](spanner_keys::GATE).
+    #[serde(default)]
+    pub is_gate: bool,
 }
 
 /// What a read does when it meets a lock.
@@ -181,6 +184,7 @@ impl Script {
             is_patient: false,
             waiting: Waiting::Waits,
             part_size: 0,
+            is_gate: false,
         }
     }
 
@@ -259,6 +263,13 @@ impl Script {
         let steps = vec![back(vec![key]), Step::Get(vec![key])];
         let script = Script::new(Mode::Locked(Lock::Exclusive), steps, vec![Change::Put(key)]);
         Script { pause: 100, ..script }
+    }
+
+    /// Draws a gate, as a change of a table takes it.
+    pub(super) fn draw_gate(random: &mut Random) -> Script {
+        let steps = vec![Step::Get(vec![draw_key(random), draw_key(random)]), Step::RollBack];
+        let script = Script::new(Mode::Locked(Lock::Exclusive), steps, Vec::new());
+        Script { pause: 300, is_patient: true, is_gate: true, ..script }
     }
 
     /// Draws a transaction that inserts some keys without reading them, or that frees them again.
@@ -505,7 +516,7 @@ impl Display for Script {
             Mode::Past(millis) => write!(f, "{millis}ms ago")?,
         }
         if self.is_patient {
-            f.write_str(" patient")?;
+            f.write_str(if self.is_gate { " gate" } else { " patient" })?;
         }
         match self.waiting {
             Waiting::Waits => {}

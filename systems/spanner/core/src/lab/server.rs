@@ -224,6 +224,17 @@ impl Server {
         }
     }
 
+    fn tick(&mut self, out: &mut Out<Self>) {
+        let holding = self.running().filter(|node| node.gateway.hold().is_some());
+        let horizons = holding.map(entries::horizons);
+        self.with_node(out, |node, out| node.timer(crate::Timer::Tick, out));
+        if let Some((node, before)) = self.running().zip(horizons)
+            && let Err(why) = entries::check_hold(node, &before)
+        {
+            out.indicate(Response::Misstates(why));
+        }
+    }
+
     fn report(&mut self, connection: Connection, out: &mut Out<Self>) {
         self.with_node(out, |node, out| node.request(Input::Connection(connection), out));
     }
@@ -420,6 +431,7 @@ impl Process for Server {
 
     fn timer(&mut self, timer: Timer, out: &mut Out<Self>) {
         match timer {
+            Timer::Node(member, crate::Timer::Tick) if self.runs(member) => self.tick(out),
             Timer::Node(member, it) if self.runs(member) => {
                 self.with_node(out, |node, out| node.timer(it, out));
             }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use spanner_keys::{
-    Lock, PATIENT, Page, Part, Read, Refusal, Request, Response, Scan, Span, Timestamp,
+    GATE, Lock, PATIENT, Page, Part, Read, Refusal, Request, Response, Scan, Span, Timestamp,
     Transaction, TransactionNumber, View, feed,
 };
 
@@ -16,7 +16,7 @@ use super::script::{
 };
 
 /// The bit in the number of a transaction that unlocks or downgrades.
-pub(super) const HAS_SAVEPOINTS: TransactionNumber = spanner_keys::GATE >> 1;
+pub(super) const HAS_SAVEPOINTS: TransactionNumber = GATE >> 1;
 
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -83,6 +83,7 @@ impl Session {
         let goes_back = |step: &Step| matches!(step, Step::Undo(_) | Step::Downgrade(_));
         let has_savepoints = self.script.steps.iter().any(goes_back);
         let number = if has_savepoints { self.id | HAS_SAVEPOINTS } else { self.id };
+        let number = if self.script.is_gate { number | GATE } else { number };
         if self.script.is_patient { number | PATIENT } else { number }
     }
 
@@ -371,7 +372,7 @@ impl Session {
 
 /// Returns the number of the request that runs a transaction.
 pub(super) fn id_of(number: TransactionNumber) -> Id {
-    number & !(PATIENT | HAS_SAVEPOINTS)
+    number & !(PATIENT | GATE | HAS_SAVEPOINTS)
 }
 
 fn gets(keys: &[Key]) -> Vec<Read> {
