@@ -230,10 +230,9 @@ impl Audit {
                 self.downgraded.insert(*owner);
                 Ok(())
             }
-            Message::Ranges(groups::Message::Raft(_, raft::Message::AppendReply { .. }))
-            | Message::Started
-            | Message::Unlinked(_) => Err(NOT_DURABLE),
-            Message::Ranges(groups::Message::Raft(..)) if to == node.local.me => Err(NOT_DURABLE),
+            _ if must_be_durable(message, to == node.local.me) => {
+                Err("it does not wait for its disk")
+            }
             Message::Request(_, _, RangeRequest::Resolve(commit, Some(at), _))
                 if commit.boot > 0 =>
             {
@@ -384,8 +383,21 @@ impl Audit {
     }
 }
 
-const NOT_DURABLE: &str = "it does not wait for its disk";
 const UNLOGGED: &str = "its log does not have that outcome";
+
+/// Returns whether a message states that the sender's records are durable.
+fn must_be_durable(message: &Message, is_to_itself: bool) -> bool {
+    match message {
+        Message::Ranges(groups::Message::Raft(_, message)) => match message {
+            raft::Message::AppendReply { .. } => true,
+            // A follower counts its own copy.
+            raft::Message::Commit { .. } => is_to_itself,
+            _ => false,
+        },
+        Message::Started | Message::Unlinked(_) => true,
+        _ => false,
+    }
+}
 
 fn check_lease(range: &Range, at: Timestamp) -> Verdict {
     require(at <= range.head.lease.max(range.head.closed), "another leader may write by then")
