@@ -36,6 +36,7 @@ pub(super) fn check(
         // The earlier holders of a patient transaction's locks need not have written those keys.
         let revealed = if owner.id.is_patient() { head.closed } else { head.horizon };
         require(*newest >= revealed, "its locks show a later commit")?;
+        require(*newest <= head.lease.max(head.closed), "another leader may write by then")?;
     }
     for (read, page) in reads.reads.iter().zip(pages) {
         if let Some(verdict) = check_history(head, read) {

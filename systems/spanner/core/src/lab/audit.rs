@@ -150,6 +150,13 @@ impl Audit {
         }
     }
 
+    /// Returns the latest time at which the leader of a group has served a read of its keys.
+    pub(super) fn last_read(&self, group: &groups::Group<Range>) -> Timestamp {
+        let head = &group.machine().head;
+        let reign = (head.generation, group.last().0);
+        self.served.get(&(reign, head.span.clone())).copied().unwrap_or_default()
+    }
+
     /// Returns what is wrong with the reply to a call.
     pub(super) fn check_reply(
         &mut self,

@@ -128,7 +128,11 @@ impl Server {
             out.set(Timer::Cancel(id), Duration::ZERO..CANCEL_DELAY);
         }
         let call = session.call().into();
+        session.is_calling = true;
         self.call(Caller::Session(id), call, out);
+        if let Some(session) = self.sessions.get_mut(&id) {
+            session.is_calling = false;
+        }
     }
 
     /// Withdraws the call of a transaction, or aborts it, as its script says.

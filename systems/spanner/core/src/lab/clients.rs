@@ -13,7 +13,7 @@ use spanner_keys::Lock;
 use super::history::History;
 use super::interface::{Action, Request, Response};
 use super::operator::Operator;
-use super::script::{Change, Id, Key, Mode, Outcome, Script, Step};
+use super::script::{Change, Id, KEYS, Key, Mode, Outcome, Script, Step};
 use crate::Advice;
 
 /// The operation for which the exhibit draws an inspection of the founders.
@@ -30,6 +30,8 @@ const FOLLOWING: Id = 200_000;
 /// The distance of the reads at the very timestamp of a write, which a follower may have prepared.
 const EXACT: Id = 400_000;
 
+/// The distance of the writes that wait for the locks of another, and get them at its first release.
+const RIVAL: Id = 500_000;
 /// The numbers of the requests that follow an election, a split, a merge, a slow job or a race.
 const REACTING: Range<Id> = 300_000..300_200;
 
@@ -119,6 +121,7 @@ impl Clients<Request, Response> for RunClients<'_> {
         if matches!(request.action, Action::Run(_)) {
             self.running.insert(request.id, node);
         }
+        self.add_rival(request.id, now);
         self.add_read(request.id, RACING, Mode::Strong, now + 20 * MILLIS);
         Some((node, request))
     }
@@ -196,9 +199,27 @@ impl RunClients<'_> {
         let (id, keys) = (write + distance, transaction.script.writes(write));
         let mut random = Random::child(self.seed, &format!("read {id}"));
         if write < RACING && !keys.is_empty() && random.chance(1, 4) {
-            let steps = vec![Step::Get(keys.into_keys().collect())];
+            let steps = vec![match (mode, random.below(4)) {
+                (Mode::At(_), 0) => Step::Changes { keys: 0..KEYS, millis: 100 },
+                (Mode::At(_), 1) => Step::Feed { keys: 0..KEYS, millis: 100 },
+                _ => Step::Get(keys.into_keys().collect()),
+            }];
             let script = Script::new(mode, steps, Vec::new());
             self.reactions.insert((at, id), (random.bits() as u16, Action::Run(script)));
+        }
+    }
+
+    /// Plans a rival of a planned transaction, for one in eight of them.
+    fn add_rival(&mut self, write: Id, now: u64) {
+        let Some(transaction) = self.history.transactions.get(&write) else { return };
+        let id = write + RIVAL;
+        let mut random = Random::child(self.seed, &format!("rival {id}"));
+        if write < RACING
+            && random.chance(1, 8)
+            && let Some(rival) = transaction.script.draw_rival(&mut random)
+        {
+            let at = now + random.below(5 * MILLIS);
+            self.reactions.insert((at, id), (random.bits() as u16, Action::Run(rival)));
         }
     }
 

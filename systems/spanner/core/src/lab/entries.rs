@@ -13,14 +13,20 @@ use crate::range::{Preparation, Prepared, RangeCommand, Target, Writes};
 use crate::spans::Keys;
 use crate::{Node, Range, RangeId};
 
-/// Returns what is wrong with the entries that a leader has not applied yet.
-pub(super) fn check(node: &Node, group: &Group<Range>, now: Moment) -> Result<(), String> {
+/// Returns what is wrong with the entries that a leader has not applied yet. It has served
+/// reads up to `served`.
+pub(super) fn check(
+    node: &Node,
+    group: &Group<Range>,
+    served: Timestamp,
+    now: Moment,
+) -> Result<(), String> {
     let mut state = group.machine().clone();
     for command in group.logged_commands().skip(group.applied_commands().count()) {
         let old = state.clone();
         let (_, right) = state.apply(command, &node.local.mutant);
         let mut heirs = right.iter().map(|(_, right)| right).chain([&state]);
-        check_command(node, &old, command, now)
+        check_command(node, &old, command, served, now)
             .and_then(|()| heirs.try_for_each(|new| check_step(&old, command, new)))
             .map_err(|why| format!("{} appends `{command}`, but {why}.", node.local.me))?;
     }
@@ -109,6 +115,7 @@ fn check_command(
     node: &Node,
     range: &Range,
     command: &RangeCommand,
+    served: Timestamp,
     now: Moment,
 ) -> Result<(), String> {
     let head = &range.head;
@@ -127,6 +134,11 @@ fn check_command(
         RangeCommand::Abort(commit) if range.votes.contains_key(commit) => {
             let is_coordinator = head.span.contains(&range.prepared[commit].anchor);
             require(is_coordinator, "the gateway may count its vote")
+        }
+        RangeCommand::Freeze(closed)
+        | RangeCommand::Abdicate(closed, _)
+        | RangeCommand::Split { closed, .. } => {
+            require(*closed >= served, "the next leader may write at a time that was read")
         }
         RangeCommand::Collect(horizon, _) => {
             // A leader without the time estimates the age of versions.

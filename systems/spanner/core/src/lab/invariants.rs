@@ -21,13 +21,17 @@ use crate::{Node, Range, RangeId};
 
 /// A broken state lasts for many steps, so one tick in this many is enough to find it.
 const SAMPLING: u64 = 5;
+/// The same for the checks that read the files of many replicas, whose damage lasts for seconds.
+const SPARSE_SAMPLING: u64 = 17;
+/// The same while all servers are at rest, and their states hardly change.
+const RESTING_SAMPLING: u64 = 61;
 
 type Check = fn(&[&Server]) -> Result<(), String>;
 
 pub(super) const ALL: &[Invariant<Server>] = &[
-    Invariant { name: "replicas agree", holds: |it| sampled(it, replicas_agree) },
+    Invariant { name: "replicas agree", holds: |it| sparse(it, replicas_agree) },
     Invariant { name: "ranges forget nothing", holds: |it| sampled(it, ranges_forget_nothing) },
-    Invariant { name: "parts rebuild a state", holds: |it| sampled(it, parts_rebuild_states) },
+    Invariant { name: "parts rebuild a state", holds: |it| sparse(it, parts_rebuild_states) },
     Invariant { name: "outcomes agree", holds: |it| sampled(it, outcomes_agree) },
     Invariant { name: "locks exclude", holds: |it| sampled(it, locks_exclude) },
     Invariant { name: "checked inserts hold", holds: checked_inserts_hold },
@@ -42,8 +46,17 @@ pub(super) const ALL: &[Invariant<Server>] = &[
 ];
 
 fn sampled(servers: &[&Server], check: Check) -> Result<(), String> {
+    if is_due(servers, SAMPLING) { check(servers) } else { Ok(()) }
+}
+
+fn sparse(servers: &[&Server], check: Check) -> Result<(), String> {
+    if is_due(servers, SPARSE_SAMPLING) { check(servers) } else { Ok(()) }
+}
+
+fn is_due(servers: &[&Server], period: u64) -> bool {
     let ticks: u64 = nodes(servers).map(|node| node.local.now).sum();
-    if ticks.is_multiple_of(SAMPLING) { check(servers) } else { Ok(()) }
+    let is_resting = servers.iter().all(|server| server.is_resting);
+    ticks.is_multiple_of(if is_resting { RESTING_SAMPLING } else { period })
 }
 
 /// Replicas that have applied the same slot have the same state.
@@ -247,9 +260,11 @@ fn is_broken(
         return false;
     }
     let Some(mode) = read.needed_lock(servers) else { return false };
-    let state = leader.with_released(range, |it| it.has_key(&read.key));
     let excludes_writers = owner.promise.is_none() && !read.owner.is_gate();
-    let has_changed = excludes_writers && drive.written_at(&state, &read.key) != read.written_at;
+    let has_changed = excludes_writers && is_due(servers, SAMPLING) && {
+        let state = leader.with_released(range, |it| it.has_key(&read.key));
+        drive.written_at(&state, &read.key) != read.written_at
+    };
     // The next leader would accept the token too.
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =
@@ -262,10 +277,11 @@ fn is_broken(
 /// The lock of a call outlasts a late request of any earlier call, and the return to any later
 /// savepoint. Each is tried on a copy of the leader.
 fn savepoints_keep_locks(servers: &[&Server]) -> Result<(), String> {
-    for (id, _, leader, range) in leaders(servers).filter(|it| !it.2.locks.owners.is_empty()) {
+    for (id, reign, leader, range) in leaders(servers).filter(|it| !it.2.locks.owners.is_empty()) {
         for read in servers.iter().flat_map(|server| &server.audit.locked) {
             let LockedRead { owner, call, key, token, .. } = read;
-            let is_held = leader.locks.owners.get(owner).is_some_and(|it| it.token == *token);
+            let is_held = read.reign <= reign
+                && leader.locks.owners.get(owner).is_some_and(|it| it.token == *token);
             if !is_held || !range.span().contains(key) || !read.is_accepted(servers) {
                 continue;
             }

@@ -6,7 +6,10 @@
 //! go back to savepoints, commit in parts, or give their calls up. Meanwhile ranges split, merge
 //! and move. An operator adds members and learners, restarts and removes them, and loses their
 //! disks. Besides the simulator's faults, single kinds of messages are lost, delayed and repeated
-//! (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node learns
+//! (`disturbance.rs`), and faults are aimed at single steps of commits (`races.rs`). In some runs
+//! an upgrade lasts until the faults heal (`upgrade.rs`).
+//!
+//! Most data is in files, on a disk that fills up (`disk.rs`). A node learns
 //! when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
 //!
 //! | what is checked | where |
@@ -18,6 +21,12 @@
 //! | the values alone show no anomaly | `history.rs` |
 //! | a survivor of the others' loss has whole transactions | `survivors.rs` |
 //! | the state of a node justifies each of its messages | `audit.rs` |
+//! | each page has the rows of its state, and names the commits that it shows | `answers.rs` |
+//! | a gateway confirms and claims the lock of every read | `read_sets.rs` |
+//! | the time of a reply lies within its call | `replies.rs` |
+//! | each entry of a leader keeps what the state before it has promised | `entries.rs` |
+//! | an inquiry or a poll would find every commit that is known | `decisions.rs` |
+//! | a copy of any state survives scans, late commands, a split and a merge | `rehearsals.rs` |
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
@@ -139,6 +148,7 @@ impl Family<Server> for Databases {
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
+            77..83 => Action::Run(Script::draw_reader(random)),
             76 => Action::Run(Script::draw_gate(random)),
             64..67 => Action::Run(Script::draw_poll(random)),
             67..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
@@ -223,7 +233,7 @@ parameters! {
         /// One in this many jobs on files meets an error that passes. With 0, none does.
         failing_jobs: u32 = 0 => [4, 32],
         /// The most keys that a node locks by their hashes, in place of spans.
-        hashed_locks: usize = 0 => [2, 1_000],
+        hashed_locks: usize = 1_000 => [0, 0, 2],
         /// The weight of the applied commands that the cluster's own log keeps for others.
         log_weight: usize = KEPT_WEIGHT => [1],
         /// One in this many steps of transactions meets a fault that is aimed at it. With 0, none

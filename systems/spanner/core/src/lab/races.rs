@@ -9,11 +9,12 @@ use std::ops::Range;
 use std::time::Duration;
 
 use model::{Moment, NodeId, Out};
+use spanner_keys::Timestamp;
 
 use super::interface::{Message, Response, Timer};
 use super::script::keys_of;
 use super::server::Server;
-use crate::message::{Answer, RangeRequest};
+use crate::message::{Answer, RangeRequest, Reads, Step};
 use crate::{RangeId, TransactionId};
 
 /// The times after which a message arrives: within its own step, within the next ones, after its
@@ -26,6 +27,10 @@ const STALL: Duration = Duration::from_millis(300);
 const DEAFNESS: Duration = Duration::from_millis(1_500);
 /// The messages that a server keeps, to repeat one of them.
 const KEPT_MESSAGES: usize = 6;
+/// The microseconds by which the clock of another gateway may be ahead.
+const MAX_LEAD_MICROS: u32 = 30_000;
+/// The ranges miss the announcement of one in this many commits.
+const POLLED_SHARE: u64 = 4;
 /// One in this many of the rare messages begins a race, if any message does.
 const RARE_ODDS: u32 = 3;
 
@@ -63,6 +68,12 @@ impl Server {
         }
         if matches!(inner, crate::Message::Clock(_)) {
             return out.now() >= self.races.deaf_until;
+        }
+        if let crate::Message::Request(range, _, request) = inner {
+            if is_lost_announcement(*from, request) {
+                return false;
+            }
+            self.read_ahead(*to, *range, request, out);
         }
         let Some(odds) = odds(inner, self.deployment.races) else { return true };
         if self.races.recent.len() == KEPT_MESSAGES {
@@ -134,6 +145,19 @@ impl Server {
         }
     }
 
+    /// Lets a gateway with a later clock read the range of some pieces first. Otherwise nearly all
+    /// pieces of a commit would get the same timestamp, which would have passed by its end.
+    fn read_ahead(&mut self, me: NodeId, id: RangeId, request: &RangeRequest, out: &mut Out<Self>) {
+        let RangeRequest::Piece(piece) = request else { return };
+        if out.choose(4) != 1 {
+            return;
+        }
+        let at = Timestamp(piece.now.0 + u64::from(out.choose(MAX_LEAD_MICROS)));
+        let reads = Reads { locker: None, at, now: at, known: at, reads: Vec::new() };
+        let read = crate::Message::Request(id, None, RangeRequest::Read(reads.into()));
+        self.deliver(self.deployment.address, Message::Node(me, me, read), out);
+    }
+
     fn deliver_after(&mut self, delay: Range<Duration>, delivery: Delivery, out: &mut Out<Self>) {
         self.races.last_number += 1;
         self.races.delayed.insert(self.races.last_number, delivery);
@@ -150,6 +174,9 @@ fn odds(message: &crate::Message, usual: u32) -> Option<u32> {
     use groups::Message::{Part, Stored};
     match message {
         Request(.., Advise(_) | Split(_)) | crate::Message::Answer(_, Answer::Waiting) => None,
+        Request(.., RangeRequest::Piece(piece)) if matches!(piece.step, Step::Vote(..)) => {
+            Some(usual.min(2 * RARE_ODDS))
+        }
         // It only advances the safe time.
         Request(.., Resolve(commit, ..)) if commit.boot == 0 => None,
         Request(
@@ -165,6 +192,12 @@ fn odds(message: &crate::Message, usual: u32) -> Option<u32> {
         Ranges(Part(_) | Stored { .. }) => Some(usual.saturating_mul(4)),
         _ => None,
     }
+}
+
+/// Returns whether a gateway announces one of the commits whose outcomes are left to polls.
+fn is_lost_announcement(from: NodeId, request: &RangeRequest) -> bool {
+    let RangeRequest::Resolve(commit, Some(_), None) = request else { return false };
+    commit.gateway == from && commit.sequence % POLLED_SHARE == 1
 }
 
 fn owner_of(request: &RangeRequest) -> Option<TransactionId> {

@@ -20,7 +20,8 @@ use super::entries::check_step;
 use super::script::{draw_keys, keys_in, span};
 use super::server::Server;
 use crate::local::Local;
-use crate::range::{Budget, RangeCommand, RangePart};
+use crate::names::{CommitId, TransactionId};
+use crate::range::{Budget, Preparation, Prepared, RangeCommand, RangePart, Settled, Vote, Writes};
 use crate::spans::Keys;
 use crate::{Range, RangeId};
 
@@ -34,7 +35,7 @@ struct Rehearsal<'a> {
     random: Random,
 }
 
-/// Reads, splits and merges one replica.
+/// Reads one replica, gives it late commands, splits it and merges it.
 pub(super) fn rehearse(servers: &[&Server]) -> Result<(), String> {
     let nodes = servers.iter().filter_map(|it| Some((it.node.as_ref()?, &it.drive)));
     let replicas = Vec::from_iter(nodes.flat_map(|(node, drive)| {
@@ -54,6 +55,7 @@ impl Rehearsal<'_> {
         let whole = Contents::of(range, self.drive);
         whole.check_times()?;
         self.scan(&whole)?;
+        self.repeat_commands(range)?;
         let keys = Vec::from_iter(keys_in(range.span()).filter(|key| **key > range.span().start));
         if keys.is_empty() || range.head.is_frozen {
             return Ok(());
@@ -80,6 +82,42 @@ impl Rehearsal<'_> {
         }
         right.apply(&RangeCommand::Freeze(closed), &None);
         self.merge(left, &right, facts)
+    }
+
+    /// Applies late commands of the commits that a state knows. A poll or an outcome leaves them
+    /// no effect, and a prepared transaction takes no piece twice and no vote after its first piece.
+    fn repeat_commands(&mut self, range: &Range) -> Verdict {
+        let mut state = range.clone();
+        let mut commands = Vec::new();
+        let at = Timestamp(range.head.closed.0 + 1);
+        for (&commit, prepared) in &range.prepared {
+            let Some(writes) = prepared.pieces.front().cloned() else { continue };
+            let Prepared { owner, anchor, locks, .. } = prepared.clone();
+            let settled = Settled::default();
+            let piece = Preparation { commit, settled, owner, anchor, at, locks, writes };
+            let vote =
+                Vote { key: range.span().start.clone(), spans: Vec::new(), is_polling: false };
+            commands.push(RangeCommand::Vote(piece.clone(), vote));
+            if range.coordinator_vote(commit).is_some() {
+                state.apply(&RangeCommand::BeginPoll(commit), &None);
+                commands.extend(late_decisions(commit, at, range));
+            }
+            commands.push(RangeCommand::Prepare(piece));
+        }
+        let ended = range.head.outcomes.recent.keys().find(|it| !range.prepared.contains_key(it));
+        commands.extend(ended.into_iter().flat_map(|it| late_decisions(*it, at, range)));
+        if commands.is_empty() || range.head.is_frozen {
+            return Ok(());
+        }
+        let before = state.clone();
+        for command in &commands {
+            state.apply(command, &None);
+        }
+        let is_same = state.prepared == before.prepared
+            && state.votes == before.votes
+            && state.head.fences == before.head.fences
+            && state.head.outcomes.recent == before.head.outcomes.recent;
+        require(is_same, "a late command has an effect")
     }
 
     /// Merges two halves again. In half of the cases, the right one has lost all its versions, which
@@ -158,4 +196,16 @@ impl Rehearsal<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns an abort, and a commit that fences the whole range.
+fn late_decisions(commit: CommitId, at: Timestamp, range: &Range) -> [RangeCommand; 2] {
+    let owner = TransactionId { gateway: commit.gateway, boot: commit.boot, number: 0 };
+    let writes = Arc::new(Writes { fences: vec![range.span().clone()], ..Writes::default() });
+    let settled = Settled::default();
+    let participants = Vec::new();
+    [
+        RangeCommand::Commit { commit, settled, owner, at, participants, writes },
+        RangeCommand::Abort(commit),
+    ]
 }

@@ -3,10 +3,14 @@
 use model::Moment;
 use spanner_keys::{Page, Refusal, Request, Response, Timestamp, View};
 
+use super::answers;
 use super::audit::{Verdict, require};
+use super::contents::passed;
 use super::server::Server;
 use super::session::Session;
 use crate::Node;
+use crate::message::{Answer, Reads};
+use crate::spans::Keys;
 
 const IN_THE_FUTURE: &str = "a commit that it shows may lie in the future";
 /// §4.1.2, Start.
@@ -33,7 +37,7 @@ impl Server {
                 read_sets.check_claimed(session.number())
             }
             Ok(Response::Read { at, pages }) => {
-                let Request::Read { view, reads, .. } = session.call() else { return Ok(()) };
+                let Request::Read { view, known, reads } = session.call() else { return Ok(()) };
                 let Some(at) = *at else {
                     // A call without reads confirms that the state is still the latest one.
                     let least = if reads.is_empty() { session.called_at } else { Timestamp(0) };
@@ -46,11 +50,35 @@ impl Server {
                 let is_prompt = earliest.0 < session.called_at.0 + retention / 4;
                 let is_held = node.gateway.hold().is_some_and(|hold| hold <= at);
                 require(is_strong || !is_prompt || is_held, "it does not keep that time")?;
+                if session.is_calling && !self.deployment.is_served {
+                    let reads = Reads { locker: None, at, now: at, known, reads };
+                    self.check_local_reads(node, &reads, pages, earliest)?;
+                }
                 require(!self.has_written(node, pages, earliest..=at), IN_THE_FUTURE)
             }
             Err(Refusal::Fenced(at)) => require(*at < earliest, IN_THE_FUTURE),
             _ => Ok(()),
         }
+    }
+
+    /// Checks that some replica of this node could serve each page, with commits that have passed.
+    fn check_local_reads(
+        &self,
+        node: &Node,
+        reads: &Reads,
+        pages: &[Page],
+        earliest: Timestamp,
+    ) -> Verdict {
+        for (read, page) in reads.reads.iter().zip(pages) {
+            let keys = passed(read, page).unwrap_or_else(|| read.span());
+            let one = Reads { reads: vec![read.clone()], ..*reads };
+            let answer = Answer::Read(vec![page.clone()], Timestamp(earliest.0 - 1), None);
+            let ranges = node.replicas().filter(|(_, _, it)| it.span().contains(&keys.start));
+            let verdicts = ranges
+                .map(|(_, _, it)| answers::check((it, None), &self.drive, (&one, None), &answer));
+            verdicts.reduce(Result::or).unwrap_or(Err("no replica has its keys"))?;
+        }
+        Ok(())
     }
 
     /// Returns whether a replica of this node has a version of some row within these times.

@@ -265,6 +265,23 @@ impl Script {
         Script { pause: 100, ..script }
     }
 
+    /// Draws a transaction whose locks grow over several calls, and which then confirms them.
+    pub(super) fn draw_reader(random: &mut Random) -> Script {
+        let mode = Mode::Locked(if random.chance(1, 4) { Lock::Exclusive } else { Lock::Shared });
+        let mut steps = Vec::new();
+        for _ in 0..2 + random.below(3) {
+            let count = [1, 1, 2, 7][random.below(4) as usize];
+            let keys = draw_keys(0, random);
+            steps.push(match random.below(4) {
+                0 => Step::Scan { keys, limit: 3, is_reversed: false, is_filtered: false },
+                _ => Step::Get(keys.take(count).collect()),
+            });
+        }
+        steps.push(Step::Get(Vec::new()));
+        let changes = vec![Change::Put(draw_key(random))];
+        Script { pause: 50, is_patient: random.chance(1, 2), ..Script::new(mode, steps, changes) }
+    }
+
     /// Draws a gate, as a change of a table takes it.
     pub(super) fn draw_gate(random: &mut Random) -> Script {
         let steps = vec![Step::Get(vec![draw_key(random), draw_key(random)]), Step::RollBack];
@@ -286,7 +303,8 @@ impl Script {
         let keys = Vec::from_iter(self.writes(0).into_keys());
         let shared = *keys.get(random.below(keys.len().max(1) as u64) as usize)?;
         let far = random.below(KEYS.into()) as Key;
-        let changes = vec![Change::Put(shared), Change::Put(far)];
+        let change = if random.chance(1, 2) { Change::Insert } else { Change::Put };
+        let changes = vec![change(shared), Change::Put(far)];
         Some(Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes))
     }
 

@@ -18,6 +18,9 @@ use super::script::{
 /// The bit in the number of a transaction that unlocks or downgrades.
 pub(super) const HAS_SAVEPOINTS: TransactionNumber = GATE >> 1;
 
+/// The bytes that a key counts towards the size of its transaction, besides its own.
+const KEY_WEIGHT: usize = 16;
+
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Session {
@@ -44,6 +47,8 @@ pub(super) struct Session {
     pub(super) parts: usize,
     /// TrueTime's `latest` at the start of its last call, or 0 if the node had no time.
     pub(super) called_at: Timestamp,
+    /// Whether the node is taking that call now, so that only its own replicas can have served it.
+    pub(super) is_calling: bool,
 }
 
 /// The progress of a step that unlocks or downgrades.
@@ -75,6 +80,7 @@ impl Session {
             followers: Vec::new(),
             parts: 0,
             called_at: Timestamp(0),
+            is_calling: false,
         }
     }
 
@@ -87,10 +93,10 @@ impl Session {
         if self.script.is_patient { number | PATIENT } else { number }
     }
 
-    /// Returns the bytes of the keys and values that its commit sets.
+    /// Returns the weight of the keys and values that its commit sets.
     pub(super) fn least_weight(&self) -> u64 {
         let set = self.script.writes(self.id).into_iter().filter(|(_, it)| it.is_some());
-        set.map(|(key, _)| (encode(key).len() + value(self.id).len()) as u64).sum()
+        set.map(|(key, _)| (KEY_WEIGHT + encode(key).len() + value(self.id).len()) as u64).sum()
     }
 
     /// Returns whether the next call is the commit, or a part of it.
