@@ -22,6 +22,7 @@ use crate::message::{
     Answer, Attempt, Claim, Confirmation, Piece, RangeRequest, Reads, RequestId, Step,
 };
 use crate::names::{CommitId, Token};
+use crate::range::Vote;
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, Reply, TransactionId};
 
@@ -46,6 +47,8 @@ pub(super) struct Audit {
     pub(super) read_sets: ReadSets,
     /// The timestamps that coordinators have told it.
     decisions: BTreeMap<CommitId, Timestamp>,
+    /// The timestamps of the votes that participants have told it, by their keys.
+    polled: BTreeMap<(CommitId, Bytes), Timestamp>,
     /// The transactions whose fate is with a coordinator.
     undecided: BTreeMap<TransactionId, Undecided>,
     /// The commit of each transaction of its gateway.
@@ -133,6 +136,9 @@ impl Audit {
             Message::Request(_, _, RangeRequest::Resolve(commit, Some(at), _)) => {
                 self.decisions.insert(*commit, *at);
             }
+            Message::Request(_, _, RangeRequest::Polled(commit, key, Some(at))) => {
+                self.polled.insert((*commit, key.clone()), *at);
+            }
             Message::Answer(id, Answer::Read(pages, newest, _))
             | Message::ConfirmedAnswer(id, Answer::Read(pages, newest, _), _)
                 if !pages.is_empty() && node.gateway.awaits(*id) =>
@@ -155,6 +161,15 @@ impl Audit {
         let head = &group.machine().head;
         let reign = (head.generation, group.last().0);
         self.served.get(&(reign, head.span.clone())).copied().unwrap_or_default()
+    }
+
+    /// Returns whether it was told of a commit, or that all other ranges have voted by its time.
+    pub(super) fn knows_commit(&self, commit: CommitId, at: Timestamp, own: &Vote) -> bool {
+        let mut others = own.spans.iter().filter(|span| !span.contains(&own.key));
+        let has_voted = |span: &Span| {
+            self.polled.get(&(commit, span.start.clone())).is_some_and(|it| *it <= at)
+        };
+        self.decisions.get(&commit) == Some(&at) || others.all(has_voted)
     }
 
     /// Returns what is wrong with the reply to a call.
@@ -262,7 +277,7 @@ impl Audit {
             Message::Request(_, _, RangeRequest::Polled(commit, key, at)) => {
                 let mut ranges = node.replicas().filter(|(_, _, it)| it.span().contains(key));
                 let has_logged = |range: &Range| match range.votes.contains_key(commit) {
-                    true => range.voted_at(*commit, key) == *at,
+                    true => voted_at(range, *commit, key) == *at,
                     false => range.head.outcomes.get(*commit) == Some(*at),
                 };
                 require(ranges.any(|(_, _, it)| has_logged(it)), "its log allows another vote")
@@ -310,7 +325,7 @@ impl Audit {
             }
             (RangeRequest::Piece(piece), Answer::Prepared(at)) => {
                 if let Step::Vote(_, vote) = &piece.step {
-                    let voted_at = range.voted_at(piece.commit, &vote.key);
+                    let voted_at = voted_at(range, piece.commit, &vote.key);
                     require(voted_at == Some(*at), "a poll would find another vote")?;
                 }
                 let is_logged = *at <= range.head.closed && *at >= piece.now;
@@ -404,6 +419,10 @@ fn must_be_durable(message: &Message, is_to_itself: bool) -> bool {
         Message::Started | Message::Unlinked(_) => true,
         _ => false,
     }
+}
+
+fn voted_at(range: &Range, commit: CommitId, key: &Bytes) -> Option<Timestamp> {
+    range.votes.get(&commit).filter(|vote| vote.key == key).map(|_| range.prepared[&commit].at)
 }
 
 fn check_lease(range: &Range, at: Timestamp) -> Verdict {

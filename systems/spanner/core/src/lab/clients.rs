@@ -32,6 +32,8 @@ const EXACT: Id = 400_000;
 
 /// The distance of the writes that wait for the locks of another, and get them at its first release.
 const RIVAL: Id = 500_000;
+/// The distance of the commits in several ranges that follow any request.
+const SPREAD: Id = 600_000;
 /// The numbers of the requests that follow an election, a split, a merge, a slow job or a race.
 const REACTING: Range<Id> = 300_000..300_200;
 
@@ -122,6 +124,7 @@ impl Clients<Request, Response> for RunClients<'_> {
             self.running.insert(request.id, node);
         }
         self.add_rival(request.id, now);
+        self.add_spread(request.id, now);
         self.add_read(request.id, RACING, Mode::Strong, now + 20 * MILLIS);
         Some((node, request))
     }
@@ -206,6 +209,18 @@ impl RunClients<'_> {
             }];
             let script = Script::new(mode, steps, Vec::new());
             self.reactions.insert((at, id), (random.bits() as u16, Action::Run(script)));
+        }
+    }
+
+    /// Plans a commit in several ranges after one in four planned requests. Most other transactions
+    /// conflict, or write one range.
+    fn add_spread(&mut self, request: Id, now: u64) {
+        let id = request + SPREAD;
+        let mut random = Random::child(self.seed, &format!("spread {id}"));
+        if (1..RACING).contains(&request) && random.chance(1, 4) {
+            let at = now + random.below(200 * MILLIS);
+            let action = Action::Run(Script::draw_spread(&mut random));
+            self.reactions.insert((at, id), (random.bits() as u16, action));
         }
     }
 

@@ -6,27 +6,28 @@ use groups::{Group, Machine};
 use model::Moment;
 use spanner_keys::{Lock, Span, Timestamp};
 
-use super::audit::{Verdict, require};
+use super::audit::{Audit, Verdict, require};
 use crate::leader::Leader;
 use crate::names::CommitId;
 use crate::range::{Preparation, Prepared, RangeCommand, Target, Writes};
 use crate::spans::Keys;
 use crate::{Node, Range, RangeId};
 
-/// Returns what is wrong with the entries that a leader has not applied yet. It has served
-/// reads up to `served`.
+/// Returns what is wrong with the entries that a leader has not applied yet.
 pub(super) fn check(
     node: &Node,
+    audit: &Audit,
     group: &Group<Range>,
-    served: Timestamp,
     now: Moment,
 ) -> Result<(), String> {
+    let served = audit.last_read(group);
     let mut state = group.machine().clone();
     for command in group.logged_commands().skip(group.applied_commands().count()) {
         let old = state.clone();
         let (_, right) = state.apply(command, &node.local.mutant);
         let mut heirs = right.iter().map(|(_, right)| right).chain([&state]);
         check_command(node, &old, command, served, now)
+            .and_then(|()| Ok(check_poll(audit, &old, command)?))
             .and_then(|()| heirs.try_for_each(|new| check_step(&old, command, new)))
             .map_err(|why| format!("{} appends `{command}`, but {why}.", node.local.me))?;
     }
@@ -149,6 +150,14 @@ fn check_command(
         _ => Ok(()),
     };
     Ok(verdict?)
+}
+
+/// Checks that a coordinator ends its open vote with a commit only if it knows of all others.
+fn check_poll(audit: &Audit, range: &Range, command: &RangeCommand) -> Verdict {
+    let RangeCommand::Resolve { commit, at: Some(at), .. } = *command else { return Ok(()) };
+    let Some(vote) = range.coordinator_vote(commit) else { return Ok(()) };
+    require(at >= range.prepared[&commit].at, "its own vote is later")?;
+    require(audit.knows_commit(commit, at, vote), "another vote may be later, or missing")
 }
 
 /// Checks that the parts of a state fit together.

@@ -45,6 +45,7 @@ mod decisions;
 mod deployment;
 mod disk;
 mod disturbance;
+mod draws;
 mod entries;
 mod feeds;
 mod followers;
@@ -149,6 +150,7 @@ impl Family<Server> for Databases {
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
             77..83 => Action::Run(Script::draw_reader(random)),
+            83..88 => Action::Run(Script::draw_spread(random)),
             76 => Action::Run(Script::draw_gate(random)),
             64..67 => Action::Run(Script::draw_poll(random)),
             67..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),

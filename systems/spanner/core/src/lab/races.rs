@@ -30,7 +30,7 @@ const KEPT_MESSAGES: usize = 6;
 /// The microseconds by which the clock of another gateway may be ahead.
 const MAX_LEAD_MICROS: u32 = 30_000;
 /// The ranges miss the announcement of one in this many commits.
-const POLLED_SHARE: u64 = 4;
+const POLLED_SHARE: u64 = 3;
 /// One in this many of the rare messages begins a race, if any message does.
 const RARE_ODDS: u32 = 3;
 

@@ -16,8 +16,9 @@ use spanner_keys::{Read, Scan, Span, Timestamp};
 use super::audit::{Verdict, require};
 use super::contents::{Contents, Fact};
 use super::disk::Drive;
+use super::draws::draw_keys;
 use super::entries::check_step;
-use super::script::{draw_keys, keys_in, span};
+use super::script::{keys_in, span};
 use super::server::Server;
 use crate::local::Local;
 use crate::names::{CommitId, TransactionId};
@@ -113,10 +114,13 @@ impl Rehearsal<'_> {
         for command in &commands {
             state.apply(command, &None);
         }
+        // A command may drop the outcomes of settled commits.
+        let was_known =
+            |(commit, at): (&CommitId, _)| before.head.outcomes.recent.get(commit) == Some(at);
         let is_same = state.prepared == before.prepared
             && state.votes == before.votes
             && state.head.fences == before.head.fences
-            && state.head.outcomes.recent == before.head.outcomes.recent;
+            && state.head.outcomes.recent.iter().all(was_known);
         require(is_same, "a late command has an effect")
     }
 

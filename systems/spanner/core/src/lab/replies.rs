@@ -45,12 +45,9 @@ impl Server {
                 };
                 let is_strong = !matches!(view, View::At(_));
                 require(!is_strong || at >= session.called_at, BEFORE_THE_CALL)?;
-                // A hold lasts for at least half of the retention.
-                let retention = self.deployment.settings.retention.as_micros() as u64;
-                let is_prompt = earliest.0 < session.called_at.0 + retention / 4;
-                let is_held = node.gateway.hold().is_some_and(|hold| hold <= at);
-                require(is_strong || !is_prompt || is_held, "it does not keep that time")?;
                 if session.is_calling && !self.deployment.is_served {
+                    let is_held = node.gateway.hold().is_some_and(|hold| hold <= at);
+                    require(is_strong || is_held, "it does not keep that time readable")?;
                     let reads = Reads { locker: None, at, now: at, known, reads };
                     self.check_local_reads(node, &reads, pages, earliest)?;
                 }

@@ -218,7 +218,7 @@ impl Server {
         if !self.deployment.is_served
             && node.leaders.contains_key(&id)
             && let Some(group) = node.groups.get(id)
-            && let Err(why) = entries::check(node, group, self.audit.last_read(group), out.now())
+            && let Err(why) = entries::check(node, &self.audit, group, out.now())
         {
             out.indicate(Response::Misstates(why));
         }
