@@ -60,6 +60,10 @@ pub(super) fn check(
                 continue;
             }
         }
+        // A gate passes locks, so a commit of its keys may follow within the step of its answer.
+        if reads.locker.is_some_and(|(owner, _)| owner.id.is_gate()) {
+            continue;
+        }
         require(contents.check_page(read, at, page)? <= *newest, "it shows a later commit")?;
     }
     Ok(())

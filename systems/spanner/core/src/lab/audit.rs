@@ -211,6 +211,10 @@ impl Audit {
             (None, Some((range, reads))) => (range, (&**reads, None), None),
             _ => return Ok(()),
         };
+        if stale.is_none() && leader.is_none() {
+            // The leader has been deposed within the step of its answer.
+            return Ok(());
+        }
         let Some(group) = node.groups.get(*range) else { return Ok(()) };
         answers::check((group.machine(), leader), drive, asked, answer)
     }
