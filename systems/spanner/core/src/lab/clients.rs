@@ -30,10 +30,12 @@ const FOLLOWING: Id = 200_000;
 /// The distance of the reads at the very timestamp of a write, which a follower may have prepared.
 const EXACT: Id = 400_000;
 
-/// The distance of the writes that wait for the locks of another, and get them at its first release.
+/// The distance of the writes that wait for the locks of another write.
 const RIVAL: Id = 500_000;
 /// The distance of the commits in several ranges that follow any request.
 const SPREAD: Id = 600_000;
+/// The numbers of the inserts that follow the first commits.
+const DUPLICATING: Range<Id> = 700_000..700_010;
 /// The numbers of the requests that follow an election, a split, a merge, a slow job or a race.
 const REACTING: Range<Id> = 300_000..300_200;
 
@@ -61,6 +63,7 @@ struct RunClients<'a> {
     /// The requests that events have caused, by time and number, each with that of a client.
     reactions: BTreeMap<(u64, Id), (u16, Action)>,
     unused: Range<Id>,
+    duplicates: Range<Id>,
     /// The servers that have asked for the time, and when.
     askers: Vec<(NodeId, Moment)>,
     operator: Operator,
@@ -91,6 +94,7 @@ impl Workload<Request, Response> for OperatedClients {
             has_healed: false,
             reactions: BTreeMap::new(),
             unused: REACTING,
+            duplicates: DUPLICATING,
             askers: Vec::new(),
             operator: Operator::new(plan.nodes as u16, founders),
             restless: NodeSet::EMPTY,
@@ -145,6 +149,7 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.operator.observe(now, id, is_done);
                 if let Outcome::Done { at, .. } = outcome {
                     self.add_read(id, FOLLOWING, Mode::Strong, now);
+                    self.add_duplicate(id, now);
                     self.add_read(id, EXACT, Mode::At(at), now);
                 }
             }
@@ -160,6 +165,7 @@ impl Clients<Request, Response> for RunClients<'_> {
 
     fn healed(&mut self, now: u64, core: NodeSet) {
         self.operations.clear();
+        self.duplicates = Range::default();
         self.unused = Range::default();
         self.reactions.clear();
         self.restless = core;
@@ -221,6 +227,18 @@ impl RunClients<'_> {
             let at = now + random.below(200 * MILLIS);
             let action = Action::Run(Script::draw_spread(&mut random));
             self.reactions.insert((at, id), (random.bits() as u16, action));
+        }
+    }
+
+    /// Plans the insert of a key that a commit has just set, in one block with the key before it.
+    /// That one often has no version yet at the beginning of a run.
+    fn add_duplicate(&mut self, write: Id, now: u64) {
+        let mut keys = self.history.transactions[&write].script.writes(write).into_iter();
+        let Some((key @ 1.., _)) = keys.rfind(|(_, value)| value.is_some()) else { return };
+        if let Some(id) = self.duplicates.next() {
+            let changes = vec![Change::Insert(key - 1), Change::Insert(key)];
+            let script = Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes);
+            self.reactions.insert((now, id), (write as u16, Action::Run(script)));
         }
     }
 
@@ -299,6 +317,7 @@ impl RunClients<'_> {
             self.unhealed.remove(node);
             if self.unhealed.is_empty() && !self.has_healed {
                 // A lasting fault follows. It must find the cluster idle and redundant.
+                self.duplicates = Range::default();
                 self.unused = Range::default();
                 let members = self.operator.members.clone();
                 self.operator.then(members.clone(), Action::Inspect(members));

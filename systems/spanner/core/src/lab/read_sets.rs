@@ -145,8 +145,8 @@ impl ReadSet {
     }
 }
 
-/// Returns some keys that an answer has locked: those of single reads, and of each scan its last row
-/// and both ends of the part that it has passed, which may have no values.
+/// Returns some keys that an answer has locked: those of single reads, and of each scan its last
+/// row and both ends of the part that it has passed, which may have no values.
 pub(super) fn locked_keys(reads: &Reads, attempt: Option<Attempt>, pages: &[Page]) -> Vec<Bytes> {
     let mut keys = Vec::new();
     for (read, page) in reads.reads.iter().zip(pages) {

@@ -86,7 +86,7 @@ impl Rehearsal<'_> {
     }
 
     /// Applies late commands of the commits that a state knows. A poll or an outcome leaves them
-    /// no effect, and a prepared transaction takes no piece twice and no vote after its first piece.
+    /// no effect, and a prepared transaction takes no piece twice and no late vote.
     fn repeat_commands(&mut self, range: &Range) -> Verdict {
         let mut state = range.clone();
         let mut commands = Vec::new();
@@ -124,8 +124,8 @@ impl Rehearsal<'_> {
         require(is_same, "a late command has an effect")
     }
 
-    /// Merges two halves again. In half of the cases, the right one has lost all its versions, which
-    /// the files of the left one may still have.
+    /// Merges two halves again. In half of the cases, the right one has lost all its versions,
+    /// which the files of the left one may still have.
     fn merge(
         &mut self,
         left: Range,
