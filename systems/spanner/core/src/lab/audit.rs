@@ -230,20 +230,13 @@ impl Audit {
         self.read_sets.note_sent(message);
         match message {
             Message::Answer(id, answer) if *answer != Answer::Waiting => {
-                let Some((range, request)) = self.requests.remove(&(to, *id)) else {
-                    return Ok(());
-                };
-                let Some(group) = node.groups.get(range) else { return Ok(()) };
-                let Some(leader) = node.leaders.get(&range) else { return Ok(()) };
-                let range = group.machine();
-                let reign = (range.head.generation, group.last().0);
-                let state = leader.with_released(range, |_| true);
-                self.note_locks((&state, leader, drive), reign, id.1, &request, answer)?;
-                self.check_answer(range, reign, &request, answer)
+                self.check_gates(node, to, *id, answer)?;
+                self.end_request((node, drive), to, *id, answer)
             }
             Message::ConfirmedAnswer(id, answer, confirmations) => {
                 confirmations.iter().try_for_each(|it| self.check_confirmation(node, it))?;
-                self.check_sent((node, drive), sessions, to, &Message::Answer(*id, answer.clone()))
+                // It leaves after the other answers of its step, so it may follow a later gate's.
+                self.end_request((node, drive), to, *id, answer)
             }
             Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
                 self.check_piece(*id, piece, sessions)
@@ -288,6 +281,41 @@ impl Audit {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Checks that an answer locks no key that an older gate has.
+    fn check_gates(&self, node: &Node, to: NodeId, id: RequestId, answer: &Answer) -> Verdict {
+        let Some((range, request)) = self.requests.get(&(to, id)) else { return Ok(()) };
+        let Some(leader) = node.leaders.get(range) else { return Ok(()) };
+        let Some((reads, attempt)) = reads_of(request) else { return Ok(()) };
+        let Some((owner, _)) = reads.locker else { return Ok(()) };
+        let Answer::Read(pages, _, Some(_)) = answer else { return Ok(()) };
+        let keys = locked_keys(reads, attempt, pages);
+        let closes = |it: &LockedRead| {
+            let gate = leader.locks.owners.get(&it.owner);
+            it.owner.is_gate()
+                && keys.contains(&it.key)
+                && gate.is_some_and(|gate| gate.token == it.token && gate.age < owner.age)
+        };
+        require(owner.id.is_gate() || !self.locked.iter().any(closes), "an older gate has it")
+    }
+
+    /// Forgets a request, and checks its answer.
+    fn end_request(
+        &mut self,
+        (node, drive): (&Node, &Drive),
+        to: NodeId,
+        id: RequestId,
+        answer: &Answer,
+    ) -> Verdict {
+        let Some((range, request)) = self.requests.remove(&(to, id)) else { return Ok(()) };
+        let Some(group) = node.groups.get(range) else { return Ok(()) };
+        let Some(leader) = node.leaders.get(&range) else { return Ok(()) };
+        let range = group.machine();
+        let reign = (range.head.generation, group.last().0);
+        let state = leader.with_released(range, |_| true);
+        self.note_locks((&state, leader, drive), reign, id.1, &request, answer);
+        self.check_answer(range, reign, &request, answer)
     }
 
     fn check_piece(
@@ -373,23 +401,12 @@ impl Audit {
         call: u64,
         request: &RangeRequest,
         answer: &Answer,
-    ) -> Verdict {
-        let (reads, attempt) = match request {
-            RangeRequest::Read(reads) => (reads, None),
-            RangeRequest::Try(reads, attempt) => (reads, Some(*attempt)),
-            _ => return Ok(()),
-        };
-        let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return Ok(()) };
-        let Some((owner, mode)) = reads.locker else { return Ok(()) };
+    ) {
+        let Some((reads, attempt)) = reads_of(request) else { return };
+        let Answer::Read(pages, _, Some(Claim { token, .. })) = answer else { return };
+        let Some((owner, mode)) = reads.locker else { return };
         let is_late = leader.locks.owners.get(&owner.id).is_some_and(|it| it.promise.is_some());
         for key in locked_keys(reads, attempt, pages) {
-            let closes = |it: &LockedRead| {
-                let gate = leader.locks.owners.get(&it.owner);
-                it.owner.is_gate()
-                    && it.key == key
-                    && gate.is_some_and(|gate| gate.token == it.token && gate.age < owner.age)
-            };
-            require(owner.id.is_gate() || !self.locked.iter().any(closes), "an older gate has it")?;
             if self.locked.len() == KEPT_READS {
                 self.locked.pop_front();
             }
@@ -405,11 +422,18 @@ impl Audit {
                 is_late,
             });
         }
-        Ok(())
     }
 }
 
 const UNLOGGED: &str = "its log does not have that outcome";
+
+fn reads_of(request: &RangeRequest) -> Option<(&Reads, Option<Attempt>)> {
+    match request {
+        RangeRequest::Read(reads) => Some((&**reads, None)),
+        RangeRequest::Try(reads, attempt) => Some((&**reads, Some(*attempt))),
+        _ => None,
+    }
+}
 
 /// Returns whether a message states that the sender's records are durable.
 fn must_be_durable(message: &Message, is_to_itself: bool) -> bool {
@@ -425,6 +449,7 @@ fn must_be_durable(message: &Message, is_to_itself: bool) -> bool {
     }
 }
 
+/// Repeats [`Range::voted_at`], so that a bug in that function cannot hide itself.
 fn voted_at(range: &Range, commit: CommitId, key: &Bytes) -> Option<Timestamp> {
     range.votes.get(&commit).filter(|vote| vote.key == key).map(|_| range.prepared[&commit].at)
 }
