@@ -269,8 +269,13 @@ fn is_broken(
     let mut inherited = range.head.inherited.iter().filter(|it| it.token == read.token).peekable();
     let is_handed_over =
         inherited.peek().is_none() || inherited.any(|it| has_lock(&it.locks, &read.key, mode));
-    let mut prepared = range.prepared.values().filter(|it| it.owner.id == read.owner);
-    let is_logged = read.is_late || prepared.all(|it| has_lock(&it.locks, &read.key, mode));
+    // After an early release, a late copy of a read may lock keys that the entry lacks.
+    let is_logged = read.is_late
+        || range.prepared.iter().all(|(commit, it)| {
+            it.owner.id != read.owner
+                || leader.released.contains_key(commit)
+                || has_lock(&it.locks, &read.key, mode)
+        });
     has_changed || !is_handed_over || !is_logged || !holds(leader, read.owner, &read.key, mode)
 }
 
