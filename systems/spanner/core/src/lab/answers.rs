@@ -53,7 +53,10 @@ pub(super) fn check(
             "the reader does not know a fence",
         )?;
         if is_locked(reads, attempt, page) {
-            require(claim.as_ref().is_some_and(|it| it.span.covers(&keys)), "it claims too few")?;
+            require(
+                claim.as_ref().is_some_and(|it| it.span.covers(&keys)),
+                "its claim omits a key",
+            )?;
         } else {
             require(is_final((range, leader), &keys, reads.at), "a prepared write may be missing")?;
             if reads.locker.is_some() {

@@ -1,5 +1,5 @@
-//! What a state has, as plain lists. They say what a read must return, and what a split or a merge
-//! must keep, without the code that does either.
+//! The contents of a state, as plain lists. They say what a read must return, and what a split or a
+//! merge must keep, without the code that does either.
 
 use std::collections::BTreeSet;
 
@@ -63,7 +63,7 @@ impl<'a> Contents<'a> {
             let Some(Version { key, at, value }) = versions.iter().find(|it| it.at <= at) else {
                 continue;
             };
-            if !passed.contains(key) || (is_filtered && key[key.len() - 1] % 2 == 0) {
+            if !passed.contains(key) || (is_filtered && key[key.len() - 1].is_multiple_of(2)) {
                 continue;
             }
             newest = newest.max(*at);
@@ -131,7 +131,7 @@ impl<'a> Contents<'a> {
     }
 }
 
-/// Returns the keys that a page has passed, unless it has no beginning of its read.
+/// Returns the keys that a page has passed, or `None` if they are not the first ones of its read.
 pub(super) fn passed(read: &Read, page: &Page) -> Option<Span> {
     let Some(rest) = &page.rest else { return Some(read.span()) };
     let is_reversed = matches!(read, Read::Scan(scan) if scan.is_reversed);

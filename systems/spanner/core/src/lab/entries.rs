@@ -169,7 +169,7 @@ fn check_shape(range: &Range) -> Verdict {
     require(head.horizon <= head.closed, "a write may still come before the horizon")?;
     require(range.votes.values().all(|it| head.span.contains(&it.key)), "a vote is misplaced")?;
     let mut commits = range.votes.keys().chain(range.staged.keys());
-    require(commits.all(|it| range.prepared.contains_key(it)), "a transaction leaves a rest")?;
+    require(commits.all(|it| range.prepared.contains_key(it)), "a vote or staged write is left")?;
     require(!head.is_frozen || range.prepared.is_empty(), "a merge would lose a transaction")?;
     let mut bytes: u64 = range.trees().map(|(_, tree)| tree.size()).sum();
     for prepared in range.prepared.values() {

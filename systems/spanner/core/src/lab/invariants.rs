@@ -21,9 +21,9 @@ use crate::{Node, Range, RangeId};
 
 /// A broken state lasts for many steps, so one tick in this many is enough to find it.
 const SAMPLING: u64 = 5;
-/// The same for the checks that read the files of many replicas, whose damage lasts for seconds.
+/// The period in ticks of the checks that read many files. The damage that they find lasts seconds.
 const SPARSE_SAMPLING: u64 = 17;
-/// The same while all servers are at rest, and their states hardly change.
+/// The period in ticks of all sampled checks while the servers are at rest, and hardly change.
 const RESTING_SAMPLING: u64 = 61;
 
 type Check = fn(&[&Server]) -> Result<(), String>;

@@ -9,8 +9,8 @@
 //! (`disturbance.rs`), and faults are aimed at single steps of commits (`races.rs`). In some runs
 //! an upgrade lasts until the faults heal (`upgrade.rs`).
 //!
-//! Most data is in files, on a disk that fills up (`disk.rs`). A node learns
-//! when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
+//! Most data is in files, on a disk that fills up (`disk.rs`). A node learns when its syncs are
+//! slow (`pace.rs`), and writes checkpoints while it runs.
 //!
 //! | what is checked | where |
 //! |---|---|

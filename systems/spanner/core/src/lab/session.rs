@@ -93,7 +93,7 @@ impl Session {
         if self.script.is_patient { number | PATIENT } else { number }
     }
 
-    /// Returns the weight of the keys and values that its commit sets.
+    /// Returns the weight of the keys and values that its commit sets. Its removals add to that.
     pub(super) fn least_weight(&self) -> u64 {
         let set = self.script.writes(self.id).into_iter().filter(|(_, it)| it.is_some());
         set.map(|(key, _)| (KEY_WEIGHT + encode(key).len() + value(self.id).len()) as u64).sum()
