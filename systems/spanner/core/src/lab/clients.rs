@@ -13,7 +13,7 @@ use spanner_keys::Lock;
 use super::history::History;
 use super::interface::{Action, Request, Response};
 use super::operator::Operator;
-use super::script::{Change, Id, Key, Mode, Outcome, Script, Step};
+use super::script::{Change, Id, KEYS, Key, Mode, Outcome, Script, Step};
 use crate::Advice;
 
 /// The operation for which the exhibit draws an inspection of the founders.
@@ -30,8 +30,14 @@ const FOLLOWING: Id = 200_000;
 /// The distance of the reads at the very timestamp of a write, which a follower may have prepared.
 const EXACT: Id = 400_000;
 
-/// The numbers of the requests that follow an election, a split, a merge or a slow job.
-const REACTING: Range<Id> = 300_000..300_150;
+/// The distance of the writes that wait for the locks of another write.
+const RIVAL: Id = 500_000;
+/// The distance of the commits in several ranges that follow any request.
+const SPREAD: Id = 600_000;
+/// The numbers of the inserts that follow the first commits.
+const DUPLICATING: Range<Id> = 700_000..700_010;
+/// The numbers of the requests that follow an election, a split, a merge, a slow job or a race.
+const REACTING: Range<Id> = 300_000..300_200;
 
 /// Most plans have few operations, so the n-th stands for this many divided by n. Their numbers are
 /// `COPY_DISTANCE` apart.
@@ -57,6 +63,7 @@ struct RunClients<'a> {
     /// The requests that events have caused, by time and number, each with that of a client.
     reactions: BTreeMap<(u64, Id), (u16, Action)>,
     unused: Range<Id>,
+    duplicates: Range<Id>,
     /// The servers that have asked for the time, and when.
     askers: Vec<(NodeId, Moment)>,
     operator: Operator,
@@ -87,6 +94,7 @@ impl Workload<Request, Response> for OperatedClients {
             has_healed: false,
             reactions: BTreeMap::new(),
             unused: REACTING,
+            duplicates: DUPLICATING,
             askers: Vec::new(),
             operator: Operator::new(plan.nodes as u16, founders),
             restless: NodeSet::EMPTY,
@@ -119,6 +127,8 @@ impl Clients<Request, Response> for RunClients<'_> {
         if matches!(request.action, Action::Run(_)) {
             self.running.insert(request.id, node);
         }
+        self.add_rival(request.id, now);
+        self.add_spread(request.id, now);
         self.add_read(request.id, RACING, Mode::Strong, now + 20 * MILLIS);
         Some((node, request))
     }
@@ -139,6 +149,7 @@ impl Clients<Request, Response> for RunClients<'_> {
                 self.operator.observe(now, id, is_done);
                 if let Outcome::Done { at, .. } = outcome {
                     self.add_read(id, FOLLOWING, Mode::Strong, now);
+                    self.add_duplicate(id, now);
                     self.add_read(id, EXACT, Mode::At(at), now);
                 }
             }
@@ -154,6 +165,7 @@ impl Clients<Request, Response> for RunClients<'_> {
 
     fn healed(&mut self, now: u64, core: NodeSet) {
         self.operations.clear();
+        self.duplicates = Range::default();
         self.unused = Range::default();
         self.reactions.clear();
         self.restless = core;
@@ -196,9 +208,51 @@ impl RunClients<'_> {
         let (id, keys) = (write + distance, transaction.script.writes(write));
         let mut random = Random::child(self.seed, &format!("read {id}"));
         if write < RACING && !keys.is_empty() && random.chance(1, 4) {
-            let steps = vec![Step::Get(keys.into_keys().collect())];
+            let steps = vec![match (mode, random.below(4)) {
+                (Mode::At(_), 0) => Step::Changes { keys: 0..KEYS, millis: 100 },
+                (Mode::At(_), 1) => Step::Feed { keys: 0..KEYS, millis: 100 },
+                _ => Step::Get(keys.into_keys().collect()),
+            }];
             let script = Script::new(mode, steps, Vec::new());
             self.reactions.insert((at, id), (random.bits() as u16, Action::Run(script)));
+        }
+    }
+
+    /// Plans a commit in several ranges after one in four planned requests. Most other transactions
+    /// conflict, or write one range.
+    fn add_spread(&mut self, request: Id, now: u64) {
+        let id = request + SPREAD;
+        let mut random = Random::child(self.seed, &format!("spread {id}"));
+        if (1..RACING).contains(&request) && random.chance(1, 4) {
+            let at = now + random.below(200 * MILLIS);
+            let action = Action::Run(Script::draw_spread(&mut random));
+            self.reactions.insert((at, id), (random.bits() as u16, action));
+        }
+    }
+
+    /// Plans the insert of a key that a commit has just set, in one block with the key before it.
+    /// That one often has no version yet at the beginning of a run.
+    fn add_duplicate(&mut self, write: Id, now: u64) {
+        let mut keys = self.history.transactions[&write].script.writes(write).into_iter();
+        let Some((key @ 1.., _)) = keys.rfind(|(_, value)| value.is_some()) else { return };
+        if let Some(id) = self.duplicates.next() {
+            let changes = vec![Change::Insert(key - 1), Change::Insert(key)];
+            let script = Script::new(Mode::Locked(Lock::Shared), Vec::new(), changes);
+            self.reactions.insert((now, id), (write as u16, Action::Run(script)));
+        }
+    }
+
+    /// Plans a rival of a planned transaction, for one in eight of them.
+    fn add_rival(&mut self, write: Id, now: u64) {
+        let Some(transaction) = self.history.transactions.get(&write) else { return };
+        let id = write + RIVAL;
+        let mut random = Random::child(self.seed, &format!("rival {id}"));
+        if write < RACING
+            && random.chance(1, 8)
+            && let Some(rival) = transaction.script.draw_rival(&mut random)
+        {
+            let at = now + random.below(5 * MILLIS);
+            self.reactions.insert((at, id), (random.bits() as u16, Action::Run(rival)));
         }
     }
 
@@ -217,18 +271,19 @@ impl RunClients<'_> {
         }
     }
 
-    /// Plans a change of a range, and rivals of its writers, while a job on its files runs.
+    /// Plans a change of a range, and rivals of its writers, while a job or a request waits.
     fn reshape(&mut self, keys: &Range<Key>, now: u64) {
         let Some(id) = self.unused.next() else { return };
         let mut random = Random::child(self.seed, &format!("reaction {id}"));
         let key = keys.start + random.below(keys.len() as u64) as Key;
         let put = Script::new(Mode::Locked(Lock::Shared), Vec::new(), vec![Change::Put(key)]);
-        let action = match random.below(6) {
+        let action = match random.below(7) {
             // A single key has no room for a split, but an insert may wait for it.
             0..3 if keys.len() == 1 => Action::Run(put),
             0..3 => Action::Split(key),
             3 => Action::Advise(key, Advice::Merge),
             4 => Action::Advise(key, Advice::MoveTo(self.draw_member(&mut random))),
+            5 => Action::Advise(key, Advice::LeadAt(self.draw_member(&mut random))),
             _ => Action::Run(Script::draw_within(keys, &mut random)),
         };
         self.reactions.insert((now, id), (random.bits() as u16, action));
@@ -262,6 +317,7 @@ impl RunClients<'_> {
             self.unhealed.remove(node);
             if self.unhealed.is_empty() && !self.has_healed {
                 // A lasting fault follows. It must find the cluster idle and redundant.
+                self.duplicates = Range::default();
                 self.unused = Range::default();
                 let members = self.operator.members.clone();
                 self.operator.then(members.clone(), Action::Inspect(members));

@@ -6,8 +6,11 @@
 //! go back to savepoints, commit in parts, or give their calls up. Meanwhile ranges split, merge
 //! and move. An operator adds members and learners, restarts and removes them, and loses their
 //! disks. Besides the simulator's faults, single kinds of messages are lost, delayed and repeated
-//! (`disturbance.rs`). Most data is in files, on a disk that fills up (`disk.rs`). A node learns
-//! when its syncs are slow (`pace.rs`), and writes checkpoints while it runs.
+//! (`disturbance.rs`), and faults are aimed at single steps of commits (`races.rs`). In some runs
+//! an upgrade lasts until the faults heal (`upgrade.rs`).
+//!
+//! Most data is in files, on a disk that fills up (`disk.rs`). A node learns when its syncs are
+//! slow (`pace.rs`), and writes checkpoints while it runs.
 //!
 //! | what is checked | where |
 //! |---|---|
@@ -18,6 +21,12 @@
 //! | the values alone show no anomaly | `history.rs` |
 //! | a survivor of the others' loss has whole transactions | `survivors.rs` |
 //! | the state of a node justifies each of its messages | `audit.rs` |
+//! | each page has the rows of its state, and names the commits that it shows | `answers.rs` |
+//! | a gateway confirms and claims the lock of every read | `read_sets.rs` |
+//! | the time of a reply lies within its call | `replies.rs` |
+//! | each entry of a leader keeps what the state before it has promised | `entries.rs` |
+//! | an inquiry or a poll would find every commit that is known | `decisions.rs` |
+//! | a copy of any state survives scans, late commands, a split and a merge | `rehearsals.rs` |
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
@@ -25,14 +34,19 @@
 //! Half of the runs draw small limits, and some of those damage files or let the time of day jump.
 //! Jumps of the monotonic clock are not simulated.
 
+mod answers;
 mod audit;
 mod calls;
 mod checks;
 mod clients;
+mod contents;
 mod costs;
+mod decisions;
 mod deployment;
 mod disk;
 mod disturbance;
+mod draws;
+mod entries;
 mod feeds;
 mod followers;
 mod history;
@@ -42,12 +56,17 @@ mod monitor;
 mod opacity;
 mod operator;
 mod pace;
+mod races;
+mod read_sets;
 mod regions;
+mod rehearsals;
 mod replay;
+mod replies;
 mod script;
 mod server;
 mod session;
 mod survivors;
+mod upgrade;
 
 use std::time::Duration;
 
@@ -130,11 +149,15 @@ impl Family<Server> for Databases {
             59 if random.chance(1, 2) => Action::Forget,
             59 if lab.own.operator => Action::Restart,
             60 if lab.own.disturbances > 0 => Action::Disturb(Disturbance::LATE_RELEASES),
-            64..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
-            61..64 => Action::Run(Script::draw_return(random)),
+            27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),
             47..51 => Action::Run(Script::draw_load(random)),
             51..59 => Action::Run(Script::draw_inserts(random)),
-            27..47 if lab.own.removals => Action::Run(Script::draw_removal(random)),
+            61..64 => Action::Run(Script::draw_return(random)),
+            64..67 => Action::Run(Script::draw_poll(random)),
+            67..76 if lab.own.polls => Action::Run(Script::draw_poll(random)),
+            76 => Action::Run(Script::draw_gate(random)),
+            77..83 => Action::Run(Script::draw_reader(random)),
+            83..88 => Action::Run(Script::draw_spread(random)),
             _ => Action::Run(Script::draw(random)),
         };
         Some(Request { id: count + 1, action })
@@ -194,7 +217,7 @@ parameters! {
         /// Whether clients remove many keys, the retention is the shortest, and garbage causes no
         /// merge of files. Old removals then lie in newer files than the versions that they hide.
         removals: bool = false => [true],
-        /// Whether clients read all changes between two times, as a continuous backup does.
+        /// Whether many clients read all changes between two times, as a continuous backup does.
         polls: bool = false,
         /// The size of a block of a file, in bytes.
         block_bytes: usize = 64 => [1, 400],
@@ -212,9 +235,14 @@ parameters! {
         /// One in this many jobs on files meets an error that passes. With 0, none does.
         failing_jobs: u32 = 0 => [4, 32],
         /// The most keys that a node locks by their hashes, in place of spans.
-        hashed_locks: usize = 0 => [2, 1_000],
+        hashed_locks: usize = 1_000 => [0, 0, 2],
         /// The weight of the applied commands that the cluster's own log keeps for others.
         log_weight: usize = KEPT_WEIGHT => [1],
+        /// One in this many steps of transactions meets a fault that is aimed at it. With 0, none
+        /// does.
+        races: u32 = 16 => [0, 5],
+        /// Whether each node takes its peers for nodes of release 4, until the faults heal.
+        upgrading: bool = false => [false, false, true],
     }
 }
 
@@ -282,6 +310,9 @@ impl Exhibit for Server {
             skew,
             slow_jobs,
             failing_jobs,
+            races: if lab.own.served { 0 } else { lab.own.races },
+            is_upgrading: lab.own.upgrading && founders > 1,
+            is_served: lab.own.served,
         })
     }
 

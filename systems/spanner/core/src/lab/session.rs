@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use spanner_keys::{
-    Lock, PATIENT, Page, Part, Read, Refusal, Request, Response, Scan, Span, Timestamp,
+    GATE, Lock, PATIENT, Page, Part, Read, Refusal, Request, Response, Scan, Span, Timestamp,
     Transaction, TransactionNumber, View, feed,
 };
 
@@ -12,10 +12,14 @@ use super::feeds::Feed;
 use super::followers::Follower;
 use super::script::{
     Change, Id, Key, Mode, Observations, Outcome, Script, Step, Waiting, decode, encode, span,
+    value,
 };
 
 /// The bit in the number of a transaction that unlocks or downgrades.
-pub(super) const HAS_SAVEPOINTS: TransactionNumber = spanner_keys::GATE >> 1;
+pub(super) const HAS_SAVEPOINTS: TransactionNumber = GATE >> 1;
+
+/// The bytes that a key counts towards the size of its transaction, besides its own.
+const KEY_WEIGHT: usize = 16;
 
 /// A script, and how far it has come.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -40,7 +44,11 @@ pub(super) struct Session {
     follower: Option<Follower>,
     pub(super) followers: Vec<Follower>,
     /// The number of parts of its commit that have succeeded.
-    parts: usize,
+    pub(super) parts: usize,
+    /// TrueTime's `latest` at the start of its last call, or 0 if the node had no time.
+    pub(super) called_at: Timestamp,
+    /// Whether the node is taking that call now, so that only its own replicas can have served it.
+    pub(super) is_calling: bool,
 }
 
 /// The progress of a step that unlocks or downgrades.
@@ -71,6 +79,8 @@ impl Session {
             follower: None,
             followers: Vec::new(),
             parts: 0,
+            called_at: Timestamp(0),
+            is_calling: false,
         }
     }
 
@@ -79,7 +89,14 @@ impl Session {
         let goes_back = |step: &Step| matches!(step, Step::Undo(_) | Step::Downgrade(_));
         let has_savepoints = self.script.steps.iter().any(goes_back);
         let number = if has_savepoints { self.id | HAS_SAVEPOINTS } else { self.id };
+        let number = if self.script.is_gate { number | GATE } else { number };
         if self.script.is_patient { number | PATIENT } else { number }
+    }
+
+    /// Returns the weight of the keys and values that its commit sets. Its removals add to that.
+    pub(super) fn least_weight(&self) -> u64 {
+        let set = self.script.writes(self.id).into_iter().filter(|(_, it)| it.is_some());
+        set.map(|(key, _)| (KEY_WEIGHT + encode(key).len() + value(self.id).len()) as u64).sum()
     }
 
     /// Returns whether the next call is the commit, or a part of it.
@@ -111,6 +128,10 @@ impl Session {
             (Some(Step::GetPresent(key)), View::Locked(transaction, lock)) => {
                 let view = View::Present(transaction, lock);
                 return Request::Read { view, known, reads: gets(&[*key]) };
+            }
+            (Some(Step::Glance(keys)), _) => {
+                let view = View::Unlocked(self.id, None);
+                return Request::Read { view, known, reads: gets(keys) };
             }
             (Some(Step::GetPresent(key)), _) => gets(&[*key]),
             (Some(Step::Unchanged { key, millis }), _) => {
@@ -227,6 +248,11 @@ impl Session {
                     self.script.steps.get(self.step) =>
             {
                 self.feeds.push(Feed::unchanged(key, self.feed_times(millis).start, at));
+                self.leave_step()
+            }
+            Ok(Response::Read { at: Some(_), .. })
+                if matches!(self.script.steps.get(self.step), Some(Step::Glance(_))) =>
+            {
                 self.leave_step()
             }
             Ok(Response::Read { at, pages }) if !is_writing => {
@@ -352,7 +378,7 @@ impl Session {
 
 /// Returns the number of the request that runs a transaction.
 pub(super) fn id_of(number: TransactionNumber) -> Id {
-    number & !(PATIENT | HAS_SAVEPOINTS)
+    number & !(PATIENT | GATE | HAS_SAVEPOINTS)
 }
 
 fn gets(keys: &[Key]) -> Vec<Read> {
