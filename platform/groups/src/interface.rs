@@ -156,6 +156,37 @@ pub enum Record<C, P> {
     Left(GroupId, Farewell),
 }
 
+impl<P> StatePart<P> {
+    /// Returns the group of the state.
+    pub fn group(&self) -> GroupId {
+        self.group
+    }
+
+    /// Returns the last slot that the state has applied.
+    pub fn slot(&self) -> u64 {
+        self.base.position.index
+    }
+
+    /// Returns the number of parts before this one.
+    pub fn index(&self) -> usize {
+        self.index
+    }
+
+    /// Returns whether it completes the state.
+    pub fn is_last(&self) -> bool {
+        self.is_last
+    }
+
+    /// Returns the same content with another slot and index, so that a test can misplace it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn moved(mut self, slot: u64, index: usize) -> Self {
+        self.base.position.index = slot;
+        self.index = index;
+        self
+    }
+}
+
 impl<C, P> Message<C, P> {
     /// Returns whether an idle node sends this message too.
     pub fn is_periodic(&self) -> bool {

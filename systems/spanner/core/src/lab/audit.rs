@@ -22,7 +22,7 @@ use crate::message::{
     Answer, Attempt, Claim, Confirmation, Piece, RangeRequest, Reads, RequestId, Step,
 };
 use crate::names::{CommitId, Token};
-use crate::range::Vote;
+use crate::range::{Target, Vote};
 use crate::spans::Keys;
 use crate::{Message, Node, Range, RangeId, Reply, TransactionId};
 
@@ -64,6 +64,16 @@ pub(super) struct Audit {
     downgraded: BTreeSet<TransactionId>,
     /// For each read of its gateway, the latest commit that an answer has reflected.
     reflected: BTreeMap<u64, Timestamp>,
+    inheritances: BTreeMap<RangeId, Inheritance>,
+    /// The key of the vote that its gateway has sent to each range.
+    votes: BTreeMap<(CommitId, RangeId), Bytes>,
+}
+
+/// The spans that patient transactions had locked when a leader began.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Inheritance {
+    term: u64,
+    spans: Vec<(TransactionId, Span)>,
 }
 
 /// The latest request that has let a coordinator commit a transaction.
@@ -113,6 +123,39 @@ impl LockedRead {
 }
 
 impl Audit {
+    /// Notes the locks of the leaders that have begun in this step.
+    pub(super) fn note_leaders(&mut self, node: &Node) {
+        for (id, leader) in &node.leaders {
+            let Some(group) = node.groups.get(*id) else { continue };
+            let (term, _) = group.last();
+            let known = self.inheritances.entry(*id).or_default();
+            if known.term == term {
+                continue;
+            }
+            *known = Inheritance { term, spans: Vec::new() };
+            for (name, owner) in leader.locks.owners.iter().filter(|(name, _)| name.is_patient()) {
+                for (target, _) in &owner.locks {
+                    if let Target::Span(span) = target {
+                        known.spans.push((*name, span.clone()));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns whether a lock is such an inherited span, or has grown from one. Hashed keys become
+    /// a span only on their way to another leader.
+    pub(super) fn may_stand_for_hashes(
+        &self,
+        id: RangeId,
+        owner: TransactionId,
+        lock: &Target,
+    ) -> bool {
+        let Target::Span(span) = lock else { return false };
+        let mut inherited = self.inheritances.get(&id).into_iter().flat_map(|it| &it.spans);
+        inherited.any(|(name, first)| *name == owner && span.covers(first))
+    }
+
     pub(super) fn note_received(&mut self, node: &Node, from: NodeId, message: &Message) {
         match message {
             Message::Answer(id, answer) if node.gateway.awaits(*id) => {
@@ -227,7 +270,7 @@ impl Audit {
         to: NodeId,
         message: &Message,
     ) -> Verdict {
-        self.read_sets.note_sent(message);
+        self.read_sets.note_sent(message, &node.local.routes);
         match message {
             Message::Answer(id, answer) if *answer != Answer::Waiting => {
                 self.check_gates(node, to, *id, answer)?;
@@ -238,7 +281,12 @@ impl Audit {
                 // It leaves after the other answers of its step, so it may follow a later gate's.
                 self.end_request((node, drive), to, *id, answer)
             }
-            Message::Request(_, Some(id), RangeRequest::Piece(piece)) => {
+            Message::Request(range, Some(id), RangeRequest::Piece(piece)) => {
+                if let Step::Vote(_, vote) = &piece.step {
+                    let first =
+                        self.votes.entry((piece.commit, *range)).or_insert(vote.key.clone());
+                    require(*first == vote.key, "a range logs only one vote")?;
+                }
                 self.check_piece(*id, piece, sessions)
             }
             Message::Request(_, Some(id), RangeRequest::Unlock(owner, since)) => {

@@ -25,7 +25,7 @@ use super::script::{Key, decode, keys_of};
 use super::server::Server;
 use crate::leader::Leader;
 use crate::names::CommitId;
-use crate::range::{Change, Range, Staged, Version};
+use crate::range::{Change, Range, Staged, TreeId, Version, keep_all};
 use crate::work::{FileRead, Job, Outcome};
 use crate::{Directory, Disk, Node, RangeId, Work};
 
@@ -214,13 +214,19 @@ impl Drive {
         changes
     }
 
-    /// Returns a replica whose contents a finished flush would change. Clients soon overwrite such
+    /// Returns a replica whose contents a finished flush may change. Clients soon overwrite such
     /// damage, so their reads rarely show it.
     fn changed_replica(&self, node: &Node, flush: &Flush, flushed: &Flushed) -> Option<RangeId> {
         let purged = flush.whole_retention().map_or(&[][..], |it| &it.deletions);
         let changed = node.replicas().find(|(_, _, range)| {
-            if range.versions.sealed().is_none_or(|(_, seal, _)| seal != flush.id()) {
-                return false;
+            let mut trees = range.trees();
+            let sealed = trees.find(|(_, it)| it.sealed().is_some_and(|it| it.1 == flush.id()));
+            let Some((tree, _)) = sealed else { return false };
+            // No horizon and no clear concerns writes that have no timestamp yet.
+            if tree != TreeId::Versions
+                && flush.whole_retention().is_some_and(|it| *it != keep_all())
+            {
+                return true;
             }
             let mut after = Range::clone(range);
             after.finish_flush(flushed, purged);

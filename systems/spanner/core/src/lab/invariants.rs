@@ -137,18 +137,18 @@ fn outcomes_agree(servers: &[&Server]) -> Result<(), String> {
 }
 
 /// No two locks conflict, and every prepared write has one until its outcome is known. With hashed
-/// locks, a span of a patient transaction may stand for a few of its keys, and so proves nothing.
+/// locks, a span that a patient transaction had at an earlier leader may stand for a few keys.
 fn locks_exclude(servers: &[&Server]) -> Result<(), String> {
     let has_hashes = nodes(servers).any(|node| node.local.settings.hashed_locks > 0);
-    let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, &one[0].drive)));
-    for ((id, _, leader, range), drive) in led {
+    let led = servers.chunks(1).flat_map(|one| leaders(one).map(|it| (it, one[0])));
+    for ((id, _, leader, range), Server { drive, audit, .. }) in led {
         let mut held = Vec::new();
         for (name, owner) in leader.locks.owners.iter().filter(|(name, _)| !name.is_gate()) {
             for (target, mode) in &owner.locks {
                 if leader.locks.conflicts(target, Lock::Exclusive).all(|it| it != *name) {
                     return Err(format!("A lock of {name} in {id} excludes nobody."));
                 }
-                if has_hashes && name.is_patient() && matches!(target, Target::Span(_)) {
+                if has_hashes && audit.may_stand_for_hashes(id, *name, target) {
                     continue;
                 }
                 if let Target::Key(key) = target
@@ -261,7 +261,7 @@ fn is_broken(
     }
     let Some(mode) = read.needed_lock(servers) else { return false };
     let excludes_writers = owner.promise.is_none() && !read.owner.is_gate();
-    let has_changed = excludes_writers && is_due(servers, SAMPLING) && {
+    let has_changed = excludes_writers && {
         let state = leader.with_released(range, |it| it.has_key(&read.key));
         drive.written_at(&state, &read.key) != read.written_at
     };
@@ -303,7 +303,7 @@ fn savepoints_keep_locks(servers: &[&Server]) -> Result<(), String> {
     Ok(())
 }
 
-fn holds(leader: &Leader, id: TransactionId, key: &Bytes, mode: Lock) -> bool {
+pub(super) fn holds(leader: &Leader, id: TransactionId, key: &Bytes, mode: Lock) -> bool {
     let mut hashed = leader.locks.hashed.iter().filter(|it| it.owner == id && it.mode >= mode);
     has_lock(&leader.locks.owners[&id].locks, key, mode)
         || hashed.any(|it| it.may_overlap(&Target::Key(key.clone())))

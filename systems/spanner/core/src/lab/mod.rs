@@ -27,6 +27,8 @@
 //! | each entry of a leader keeps what the state before it has promised | `entries.rs` |
 //! | an inquiry or a poll would find every commit that is known | `decisions.rs` |
 //! | a copy of any state survives scans, late commands, a split and a merge | `rehearsals.rs` |
+//! | a copy of a leader survives untimely questions, splits and merges | `leader_rehearsals.rs` |
+//! | a copy of a node refuses misplaced parts and old routes | `node_rehearsals.rs` |
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |
@@ -52,7 +54,9 @@ mod followers;
 mod history;
 mod interface;
 mod invariants;
+mod leader_rehearsals;
 mod monitor;
+mod node_rehearsals;
 mod opacity;
 mod operator;
 mod pace;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use spanner_keys::{Page, Read, Timestamp, TransactionNumber};
+use spanner_keys::{Page, Read, Span, Timestamp, TransactionNumber};
 
 use super::answers::is_locked;
 use super::audit::{Verdict, require};
@@ -16,6 +16,7 @@ use super::script::keys_in;
 use crate::Message;
 use crate::message::{Answer, Attempt, Claim, Confirmation, Piece, RangeRequest, Reads, RequestId};
 use crate::names::Token;
+use crate::routes::Routes;
 use crate::spans::Keys;
 
 /// The locked reads of a gateway's transactions.
@@ -30,6 +31,8 @@ struct ReadSet {
     keys: Vec<HeldKey>,
     /// The latest commit that the reads reflect, or 0 if they need not be of one state.
     newest: Timestamp,
+    /// The routes along which it has asked to weaken its locks, by the marks of those requests.
+    unlocked: BTreeMap<u64, Vec<Span>>,
 }
 
 /// A key that a call has read under a lock.
@@ -51,11 +54,21 @@ impl HeldKey {
 }
 
 impl ReadSets {
-    pub(super) fn note_sent(&mut self, message: &Message) {
+    pub(super) fn note_sent(&mut self, message: &Message, routes: &Routes) {
         let (id, reads, attempt) = match message {
             Message::Request(_, Some(id), RangeRequest::Try(reads, it)) => (id, reads, Some(*it)),
             Message::Request(_, Some(id), RangeRequest::Read(reads))
             | Message::ConfirmingRead(_, id, reads, _) => (id, reads, None),
+            Message::Request(
+                range,
+                _,
+                RangeRequest::Unlock(owner, mark) | RangeRequest::Downgrade(owner, mark),
+            ) => {
+                let Some(set) = self.sets.get_mut(&owner.number) else { return };
+                let route = routes.all().find(|route| route.range == *range);
+                let spans = set.unlocked.entry(*mark).or_default();
+                return spans.push(route.map(|it| it.span.clone()).unwrap_or_default());
+            }
             _ => return,
         };
         if reads.locker.is_some() {
@@ -116,6 +129,14 @@ impl ReadSets {
     pub(super) fn check_claimed(&self, number: TransactionNumber) -> Verdict {
         let mut keys = self.sets.get(&number).into_iter().flat_map(|set| &set.keys);
         require(keys.all(|it| it.is_claimed), "no leader has checked the lock of a read")
+    }
+
+    /// Checks that a return to a mark has reached the ranges of all later reads, if it reached any.
+    pub(super) fn check_unlocked(&self, number: TransactionNumber, mark: u64) -> Verdict {
+        let Some(set) = self.sets.get(&number) else { return Ok(()) };
+        let Some(spans) = set.unlocked.get(&mark) else { return Ok(()) };
+        let mut later = set.keys.iter().filter(|it| it.call > mark);
+        require(later.all(|it| spans.iter().any(|span| span.contains(&it.key))), "a lock stays")
     }
 
     /// Returns whether a call has got the lock of a key under a token.

@@ -53,6 +53,12 @@ impl Server {
                 }
                 require(!self.has_written(node, pages, earliest..=at), IN_THE_FUTURE)
             }
+            Ok(Response::Done) => match session.call() {
+                Request::Unlock(_, mark) | Request::Downgrade(_, mark) => {
+                    read_sets.check_unlocked(session.number(), mark)
+                }
+                _ => Ok(()),
+            },
             Err(Refusal::Fenced(at)) => require(*at < earliest, IN_THE_FUTURE),
             _ => Ok(()),
         }

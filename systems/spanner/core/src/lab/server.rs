@@ -14,12 +14,12 @@ use super::calls::Caller;
 use super::deployment::Deployment;
 use super::disk::{Drive, are_equal};
 use super::disturbance::Disturbed;
-use super::entries;
 use super::interface::{Members, Message, Record, Request, Response, Timer};
 use super::pace::Pace;
 use super::races::Races;
 use super::script::{Id, Outcome, keys_of};
 use super::session::Session;
+use super::{entries, leader_rehearsals, node_rehearsals};
 use crate::{Counts, Node, Range, RangeId};
 
 /// The steps with records after which a running node writes a checkpoint. The simulator does that
@@ -114,6 +114,7 @@ impl Server {
         run(node, &mut child);
         mem::swap(out.choices(), child.choices());
         let me = node.member.id();
+        self.audit.note_leaders(node);
         for output in self.carry_out(me, child, out) {
             match output {
                 Output::Reply { id, reply } => self.take_reply(id, Some(reply), out),
@@ -219,12 +220,24 @@ impl Server {
             && node.leaders.contains_key(&id)
             && let Some(group) = node.groups.get(id)
             && let Err(why) = entries::check(node, &self.audit, group, out.now())
+                .and_then(|()| leader_rehearsals::rehearse(node, &self.drive, id))
         {
             out.indicate(Response::Misstates(why));
         }
     }
 
     fn tick(&mut self, out: &mut Out<Self>) {
+        if let Some(node) = self.running()
+            && !self.deployment.is_served
+            && !self.is_resting
+            && let Err(why) = node_rehearsals::rehearse_old_routes(node)
+                .and_then(|()| node_rehearsals::rehearse_stale_read(node, &self.drive))
+        {
+            out.indicate(Response::Misstates(format!(
+                "In a rehearsal at {}, {why}.",
+                node.local.me
+            )));
+        }
         let holding = self.running().filter(|node| node.gateway.hold().is_some());
         let horizons = holding.map(entries::horizons);
         self.with_node(out, |node, out| node.timer(crate::Timer::Tick, out));
@@ -351,7 +364,15 @@ impl Server {
                 if let crate::Message::Unlinked(files) = &it {
                     self.drive.note_durable(files);
                 }
-                self.audit.note_received(self.node.as_ref().expect("It runs."), from, &it);
+                let node = self.node.as_ref().expect("It runs.");
+                if let crate::Message::Ranges(message) = &it
+                    && !self.deployment.is_served
+                    && node.is_running()
+                    && let Err(why) = node_rehearsals::rehearse_transfer(node, from, message)
+                {
+                    out.indicate(Response::Misstates(format!("{to} gets `{it}`, but {why}.")));
+                }
+                self.audit.note_received(node, from, &it);
                 self.with_node(out, |node, out| node.message(from, it, out));
             }
             Message::Refused(by, to) if self.runs(to) => {

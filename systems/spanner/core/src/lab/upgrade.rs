@@ -1,5 +1,6 @@
 //! A rolling upgrade that lasts until the faults heal. Each node takes its peers for nodes of
-//! release 4, so it must use nothing that those cannot read.
+//! release 4. It must then send no vote, packed piece, read of present keys or confirming read, and
+//! must not call the upgrade finalized. Log entries, parts of states and files are not checked.
 
 use super::audit::{Verdict, require};
 use super::server::Server;
@@ -17,7 +18,7 @@ impl Server {
         }
     }
 
-    /// Checks that the peers can read a message.
+    /// Checks that a message is none of those kinds while the upgrade lasts.
     pub(super) fn check_format(&self, message: &Message) -> Verdict {
         let is_new = match message {
             Message::Request(.., RangeRequest::Piece(piece)) => {

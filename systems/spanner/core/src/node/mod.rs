@@ -51,7 +51,7 @@ pub struct Node {
     pub(crate) time: TrueTime,
     pub(crate) groups: Groups<Range>,
     pub(crate) store: Store,
-    engine: Engine,
+    pub(crate) engine: Engine,
     /// Its own counts. [`Node::counts`] adds those of the engine.
     counts: Counts,
     pub(crate) local: Local,
@@ -182,7 +182,7 @@ impl Node {
         self.member.machine().inner()
     }
 
-    fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         matches!(self.stage, Stage::Running | Stage::Ready | Stage::Stopping(_))
     }
 

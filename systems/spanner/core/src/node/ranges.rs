@@ -188,7 +188,7 @@ impl Node {
     }
 
     /// Deletes a replica whose range was absorbed, or has moved to other nodes.
-    fn leave_if_unneeded(&mut self, id: RangeId, out: &mut Out<Node>) {
+    pub(crate) fn leave_if_unneeded(&mut self, id: RangeId, out: &mut Out<Node>) {
         let Some(group) = self.groups.get(id) else { return };
         let head = &group.machine().head;
         let Some(route) = self.local.routes.find(&head.span.start) else { return };
