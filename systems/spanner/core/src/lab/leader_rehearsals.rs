@@ -11,7 +11,7 @@ use bytes::Bytes;
 use groups::{Group, Machine};
 use lsm::drive::Mount;
 use model::{Effect, Out, Random};
-use spanner_keys::{Lock, Read, Timestamp};
+use spanner_keys::{Lock, PATIENT, Read, Timestamp};
 
 use super::audit::{Verdict, require};
 use super::disk::Drive;
@@ -19,9 +19,9 @@ use super::invariants::holds;
 use super::node_rehearsals::scratch_out;
 use super::script::keys_in;
 use crate::leader::{Context, Leader};
-use crate::message::{Attempt, RangeRequest, Reads, RequestId};
+use crate::message::{Answer, Attempt, RangeRequest, Reads, RequestId};
 use crate::names::{CommitId, Contender, TransactionId};
-use crate::range::{RangeCommand, Settled, Slice, TreeId, file_of, keep_all};
+use crate::range::{RangeCommand, Settled, Slice, Target, TreeId, file_of, keep_all};
 use crate::spans::Keys;
 use crate::work::{Engine, FileRead, Job, StagedRead};
 use crate::{Counts, Message, Node, Range, RangeId};
@@ -60,7 +60,7 @@ pub(super) fn rehearse(node: &Node, drive: &Drive, id: RangeId) -> Result<(), St
         0..3 if !copy.range.staged.is_empty() => copy.outdate_slice(drive.view()),
         0 => copy.split_and_merge(),
         1 => copy.abdicate(),
-        2 => copy.peek(),
+        2 => copy.peek().and_then(|()| copy.read_twins()),
         _ => copy.ask_for_outcomes(),
     };
     verdict.map_err(|why| format!("In a rehearsal with the leader of {id}, {why}."))
@@ -84,7 +84,8 @@ impl<'a> Rehearsal<'a> {
         }
     }
 
-    /// Checks that no question of another range ends a vote that the gateway may count.
+    /// Checks that no question of another range ends a vote that the gateway may count, and that
+    /// requests for the next range have no effect.
     fn ask_for_outcomes(&mut self) -> Verdict {
         let mut future = self.range.clone();
         for command in self.in_flight.iter().chain(&self.leader.backlog) {
@@ -113,7 +114,9 @@ impl<'a> Rehearsal<'a> {
         let Some(key) = self.range.span().end.clone() else { return Ok(()) };
         let commit = CommitId { gateway: self.node.local.me, boot: 0, sequence: 0 };
         let inquiry = RangeRequest::Inquire(commit, key.clone(), Some(self.id));
-        for question in [inquiry, RangeRequest::Poll(commit, key, self.id)] {
+        let poll = RangeRequest::Poll(commit, key.clone(), self.id);
+        let offer = RangeRequest::Absorb(self.id, Arc::default());
+        for question in [inquiry, poll, offer, RangeRequest::Split(key)] {
             let has_effect = self.request(question).is_some() || self.has_sent(|_| true);
             require(!has_effect, "it decides for another range")?;
         }
@@ -182,12 +185,42 @@ impl<'a> Rehearsal<'a> {
     /// Checks that a peek takes no lock.
     fn peek(&mut self) -> Verdict {
         let Some(key) = self.draw_key() else { return Ok(()) };
-        let id = TransactionId { gateway: self.node.local.me, boot: 0, number: 0 };
+        let reader = self.contender(0);
+        let reads = self.locked_gets(reader, Lock::Exclusive, vec![key]);
+        self.request(RangeRequest::Try(reads, Attempt::Peek));
+        require(!self.leader.locks.owners.contains_key(&reader.id), "a peek takes a lock")
+    }
+
+    /// Reads a key that ends with a zero, and its twin without that zero. No client has such keys.
+    fn read_twins(&mut self) -> Verdict {
+        let Some(key) = self.draw_key() else { return Ok(()) };
+        let [twin, key] = [&b"t"[..], b"t\0"].map(|end| Bytes::from([&key[..], end].concat()));
+        let [rival, reader, sharer] = [1, 2 | PATIENT, 3].map(|number| self.contender(number));
+        let reads = self.locked_gets(sharer, Lock::Shared, vec![key.clone()]);
+        self.request(RangeRequest::Read(reads));
+        let closed = self.range.head.closed;
+        let is_early = self.out.drain().any(|effect| match effect {
+            Effect::Send(_, Message::Answer(_, Answer::Read(_, newest, _))) => newest < closed,
+            _ => false,
+        });
+        require(!is_early, "a reader of a twin may miss the commit of an earlier holder")?;
+        self.leader.locks.enter(rival, u64::MAX);
+        self.leader.locks.grant(rival.id, Target::Key(key.clone()), Lock::Exclusive);
+        let reads = self.locked_gets(reader, Lock::Exclusive, vec![twin, key]);
+        self.request(RangeRequest::Read(reads));
+        require(!self.leader.locks.owners.contains_key(&reader.id), "a waiter has one of two twins")
+    }
+
+    /// Returns a young transaction of a start that no node has had.
+    fn contender(&self, number: u64) -> Contender {
+        let id = TransactionId { gateway: self.node.local.me, boot: 0, number };
+        Contender { age: self.leader.floor, id }
+    }
+
+    fn locked_gets(&self, reader: Contender, mode: Lock, keys: Vec<Bytes>) -> Arc<Reads> {
         let at = self.range.head.closed;
-        let locker = Some((Contender { age: at, id }, Lock::Exclusive));
-        let reads = Reads { locker, at, now: at, known: at, reads: vec![Read::Get(key)] };
-        self.request(RangeRequest::Try(Arc::new(reads), Attempt::Peek));
-        require(!self.leader.locks.owners.contains_key(&id), "a peek takes a lock")
+        let reads = keys.into_iter().map(Read::Get).collect();
+        Arc::new(Reads { locker: Some((reader, mode)), at, now: at, known: at, reads })
     }
 
     /// Lets the read of some staged writes end after another leader's read, and after a split.

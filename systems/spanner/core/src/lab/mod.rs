@@ -28,7 +28,7 @@
 //! | an inquiry or a poll would find every commit that is known | `decisions.rs` |
 //! | a copy of any state survives scans, late commands, a split and a merge | `rehearsals.rs` |
 //! | a copy of a leader survives untimely questions, splits and merges | `leader_rehearsals.rs` |
-//! | a copy of a node refuses misplaced parts and old routes | `node_rehearsals.rs` |
+//! | a copy of a node refuses misplaced parts, late answers and old routes | `node_rehearsals.rs` |
 //! | replicas and outcomes agree, locks exclude, and promises outlast leaders | `invariants.rs` |
 //! | at rest, no lock is left, and no replica is stray or misplaced | `checks.rs` |
 //! | after the faults, every member commits a transaction over all keys | `clients.rs` |

@@ -1,5 +1,5 @@
-//! Gives a copy of a node what few runs deliver: parts of other transfers, old routes, and stale
-//! reads that it can serve only in part.
+//! Gives a copy of a node what few runs deliver: parts of other transfers, answers to an earlier
+//! start, old routes, and stale reads that it can serve only in part.
 
 use std::sync::Arc;
 
@@ -19,6 +19,9 @@ use crate::{Message, Node, Range, Record};
 /// The period in ticks of a node's rehearsals of stale reads.
 const STALE_READ_TICKS: u64 = 8;
 
+/// The answers to one call in this many are rehearsed.
+const ANSWERED_CALLS: u64 = 16;
+
 /// The first parts of a transfer that are rehearsed, besides its last one.
 const FIRST_PARTS: usize = 2;
 
@@ -29,8 +32,24 @@ pub(super) fn scratch_out() -> Out<Node> {
     Out::new(Choices::Seeded(Random::new(0)))
 }
 
+/// Checks that a node would tell a message from similar ones that are late.
+pub(super) fn rehearse_message(node: &Node, from: NodeId, message: &Message) -> Verdict {
+    match message {
+        Message::Ranges(message) => rehearse_transfer(node, from, message),
+        Message::Answer(RequestId(boot @ 1.., call, count), answer)
+            if *boot == node.local.boot && call.is_multiple_of(ANSWERED_CALLS) =>
+        {
+            let late = Message::Answer(RequestId(boot - 1, *call, *count), answer.clone());
+            let mut copy = node.clone();
+            copy.message(from, late, &mut scratch_out());
+            require(copy.gateway == node.gateway, "it would take an answer to an earlier start")
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Checks that a node would tell a message of a transfer from those of other transfers.
-pub(super) fn rehearse_transfer(node: &Node, from: NodeId, message: &GroupMessage) -> Verdict {
+fn rehearse_transfer(node: &Node, from: NodeId, message: &GroupMessage) -> Verdict {
     match *message {
         groups::Message::Part(ref part) if part.index() < FIRST_PARTS || part.is_last() => {
             rehearse_part(node.groups.clone(), from, part)

@@ -11,18 +11,20 @@ use groups::Machine;
 use lsm::table::Cache;
 use lsm::tree::{Pins, Reader};
 use model::Random;
-use spanner_keys::{Read, Scan, Span, Timestamp};
+use spanner_keys::{Filters, Read, Reducer, Scan, Span, Timestamp};
 
 use super::audit::{Verdict, require};
 use super::contents::{Contents, Fact};
 use super::disk::Drive;
 use super::draws::draw_keys;
 use super::entries::check_step;
-use super::script::{keys_in, span};
+use super::script::{OddKeys, keys_in, span};
 use super::server::Server;
 use crate::local::Local;
 use crate::names::{CommitId, TransactionId};
-use crate::range::{Budget, Preparation, Prepared, RangeCommand, RangePart, Settled, Vote, Writes};
+use crate::range::{
+    Budget, Preparation, Prepared, RangeCommand, RangePart, Scanner, Settled, Vote, Writes,
+};
 use crate::spans::Keys;
 use crate::{Range, RangeId};
 
@@ -34,6 +36,31 @@ struct Rehearsal<'a> {
     drive: &'a Drive,
     local: &'a Local,
     random: Random,
+}
+
+/// A filter that keeps every row, and reduces a page to the number of its rows.
+#[derive(Default)]
+struct RowCount(usize);
+
+impl Filters for RowCount {
+    fn compile(program: &[u8]) -> impl FnMut(&Bytes, &Bytes) -> bool {
+        OddKeys::compile(program)
+    }
+
+    fn reducer(_: &[u8]) -> Option<impl Reducer + use<>> {
+        Some(RowCount::default())
+    }
+}
+
+impl Reducer for RowCount {
+    fn keeps(&mut self, _: &[u8]) -> bool {
+        self.0 += 1;
+        true
+    }
+
+    fn finish(&mut self) -> Option<Bytes> {
+        Some(self.0.to_string().into())
+    }
 }
 
 /// Reads one replica, gives it late commands, splits it and merges it.
@@ -56,6 +83,7 @@ impl Rehearsal<'_> {
         let whole = Contents::of(range, self.drive);
         whole.check_times()?;
         self.scan(&whole)?;
+        self.check_empty_scan(range)?;
         self.repeat_commands(range)?;
         let keys = Vec::from_iter(keys_in(range.span()).filter(|key| **key > range.span().start));
         if keys.is_empty() || range.head.is_frozen {
@@ -177,19 +205,47 @@ impl Rehearsal<'_> {
         Ok(())
     }
 
+    /// Checks that a scan without rows passes all its keys within the range, and no others.
+    fn check_empty_scan(&self, range: &Range) -> Verdict {
+        let span = Span { start: range.span().start.clone(), end: None };
+        let read = Read::Scan(Scan { span, is_reversed: false, limit: 0, filter: None });
+        let (no_cache, no_pins) = (Cache::default(), Pins::new());
+        let mut reader = Reader::new(&no_cache, &no_pins);
+        let mut budget = Budget::new(&self.local.settings);
+        let seen =
+            range.read(&read, (range.head.closed, self.local.scanner), &mut budget, &mut reader);
+        let Ok(Some(seen)) = seen else { return Err("a scan without rows fails") };
+        let rest = range.span().end.clone().map(|start| Span { start, end: None });
+        let is_whole = seen.passed.to_span() == *range.span() && seen.page.rest == rest;
+        require(is_whole && seen.page.rows.is_empty(), "a scan without rows passes other keys")
+    }
+
+    /// Checks each page of a scan. A forward scan of three rows also counts them with a reducer.
     fn check_scan(&self, contents: &Contents<'_>, scan: &Scan, at: Timestamp) -> Verdict {
+        let is_reduced = !scan.is_reversed && scan.limit == 3;
         let (no_cache, files) = (Cache::default(), self.drive.view());
         let mut pins = Pins::new();
         let mut rest: Option<Span> = Some(scan.span.clone());
         while let Some(span) = rest.clone() {
-            let read = Read::Scan(Scan { span, ..scan.clone() });
+            let read = Read::Scan(Scan { span: span.clone(), ..scan.clone() });
+            let filter = is_reduced.then(Bytes::new);
+            let asked = Read::Scan(Scan { span, filter, ..scan.clone() });
             let mut reader = Reader::new(&no_cache, &pins);
             let mut budget = Budget::new(&self.local.settings);
-            let seen =
-                contents.range.read(&read, (at, self.local.scanner), &mut budget, &mut reader);
+            let seen = contents.range.read(
+                &asked,
+                (at, Scanner::new::<RowCount>()),
+                &mut budget,
+                &mut reader,
+            );
             let fetches = reader.into_fetches();
             if let Ok(seen) = seen {
-                let seen = seen.ok_or("a range refuses its own keys")?;
+                let mut seen = seen.ok_or("a range refuses its own keys")?;
+                if is_reduced {
+                    let summary = seen.page.rows.pop();
+                    let count = Bytes::from(seen.page.rows.len().to_string());
+                    require(summary == Some((Bytes::new(), count)), "a page has a wrong summary")?;
+                }
                 let newest = contents.check_page(&read, at, &seen.page)?;
                 require(newest <= seen.newest, "a page shows a later commit")?;
                 rest = seen.page.rest;

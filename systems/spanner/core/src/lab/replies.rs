@@ -57,6 +57,10 @@ impl Server {
                 Request::Unlock(_, mark) | Request::Downgrade(_, mark) => {
                     read_sets.check_unlocked(session.number(), mark)
                 }
+                Request::CommitPart { .. } => {
+                    let limit = self.deployment.settings.max_transaction_bytes;
+                    require(session.least_weight_so_far() <= limit, "the transaction is too large")
+                }
                 _ => Ok(()),
             },
             Err(Refusal::Fenced(at)) => require(*at < earliest, IN_THE_FUTURE),

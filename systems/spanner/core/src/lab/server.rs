@@ -365,10 +365,9 @@ impl Server {
                     self.drive.note_durable(files);
                 }
                 let node = self.node.as_ref().expect("It runs.");
-                if let crate::Message::Ranges(message) = &it
-                    && !self.deployment.is_served
+                if !self.deployment.is_served
                     && node.is_running()
-                    && let Err(why) = node_rehearsals::rehearse_transfer(node, from, message)
+                    && let Err(why) = node_rehearsals::rehearse_message(node, from, &it)
                 {
                     out.indicate(Response::Misstates(format!("{to} gets `{it}`, but {why}.")));
                 }

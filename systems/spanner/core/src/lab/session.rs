@@ -99,6 +99,12 @@ impl Session {
         set.map(|(key, _)| (KEY_WEIGHT + encode(key).len() + value(self.id).len()) as u64).sum()
     }
 
+    /// Returns that weight for the parts of its commit up to the current one.
+    pub(super) fn least_weight_so_far(&self) -> u64 {
+        let changes = self.script.parts()[..=self.parts].concat();
+        Session::new(self.id, Script { changes, ..self.script.clone() }, self.known).least_weight()
+    }
+
     /// Returns whether the next call is the commit, or a part of it.
     pub(super) fn is_writing(&self) -> bool {
         matches!(self.view, Some(View::Locked(..))) && self.step == self.script.steps.len()
