@@ -11,6 +11,7 @@ use truetime::Source;
 use super::checks::check_cover;
 use super::deployment::entry;
 use super::interface::{Action, Members, Remains, Request, Response, Timer};
+use super::node_rehearsals::rehearse_part_of_commit;
 use super::script::{Id, Mode, Outcome, Waiting, decode, encode};
 use super::server::Server;
 use super::session::Session;
@@ -121,6 +122,13 @@ impl Server {
     /// Makes the next call of a transaction.
     pub(super) fn resume(&mut self, id: Id, out: &mut Out<Self>) {
         let time = self.running().and_then(|node| node.time.now_if_agreed(out.now()));
+        if let Some((node, session)) = self.running().zip(self.sessions.get(&id))
+            && session.parts > 0
+            && !self.deployment.is_served
+            && let Err(why) = rehearse_part_of_commit(node, session, out.now())
+        {
+            out.indicate(Response::Misstates(format!("#{id} commits, but {why}.")));
+        }
         let Some(session) = self.sessions.get_mut(&id) else { return };
         session.called_at = Timestamp(time.map_or(0, |it| it.latest));
         let withdraws = session.script.waiting == Waiting::Withdraws;

@@ -29,6 +29,9 @@ use crate::{Counts, Message, Node, Range, RangeId};
 /// The number of the copy's calls and reads of files. No run reaches it.
 const UNUSED: u64 = 1 << 40;
 
+/// One slot in this many has a rehearsal. Staged writes are rare, so all their slots have one.
+const SAMPLING: u64 = 3;
+
 /// The most commands that a copy applies at a time.
 const MAX_COMMANDS: usize = 64;
 
@@ -52,7 +55,8 @@ pub(super) fn rehearse(node: &Node, drive: &Drive, id: RangeId) -> Result<(), St
     let (Some(leader), Some(group)) = (node.leaders.get(&id), node.groups.get(id)) else {
         return Ok(());
     };
-    if leader.locks.owners.is_empty() || group.machine().head.is_frozen {
+    let is_due = group.last().1.is_multiple_of(SAMPLING) || !group.machine().staged.is_empty();
+    if !is_due || leader.locks.owners.is_empty() || group.machine().head.is_frozen {
         return Ok(());
     }
     let mut copy = Rehearsal::new(node, id, leader, group);

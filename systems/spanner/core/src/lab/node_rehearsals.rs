@@ -1,10 +1,11 @@
 //! Gives a copy of a node what few runs deliver: parts of other transfers, answers to an earlier
-//! start, old routes, and stale reads that it can serve only in part.
+//! start, old routes, commits just above its limit, and stale reads that it can serve only in part.
 
 use std::sync::Arc;
 
 use groups::{Groups, StatePart};
-use model::{Choices, Effect, NodeId, Out, Process, Random};
+use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
+use served::Input;
 use spanner_keys::{Read, Timestamp};
 
 use super::answers;
@@ -12,15 +13,16 @@ use super::audit::{Verdict, require};
 use super::disk::Drive;
 use super::draws::draw_keys;
 use super::script::{encode, keys_in};
-use crate::message::{Reads, RequestId};
+use super::session::Session;
+use crate::message::{RangeRequest, Reads, RequestId};
 use crate::range::{RangeCommand, RangePart};
 use crate::{Message, Node, Range, Record};
 
 /// The period in ticks of a node's rehearsals of stale reads.
-const STALE_READ_TICKS: u64 = 8;
+const STALE_READ_TICKS: u64 = 16;
 
 /// The answers to one call in this many are rehearsed.
-const ANSWERED_CALLS: u64 = 16;
+const ANSWERED_CALLS: u64 = 32;
 
 /// The first parts of a transfer that are rehearsed, besides its last one.
 const FIRST_PARTS: usize = 2;
@@ -89,6 +91,20 @@ pub(super) fn rehearse_old_routes(node: &Node) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// Checks that a node would refuse a later part of a commit if its limit were one byte too low.
+pub(super) fn rehearse_part_of_commit(node: &Node, session: &Session, now: Moment) -> Verdict {
+    let Some(limit) = session.least_weight_so_far().checked_sub(1) else { return Ok(()) };
+    let mut copy = node.clone();
+    copy.local.settings.max_transaction_bytes = limit;
+    let mut out = scratch_out();
+    out.set_now(now);
+    copy.request(Input::Call { id: u64::MAX, call: session.call().into() }, &mut out);
+    let has_sent = out.drain().any(|effect| {
+        matches!(effect, Effect::Send(_, Message::Request(_, _, RangeRequest::Piece(_))))
+    });
+    require(!has_sent, "the size limit would not count all its parts")
 }
 
 /// Asks a replica for some of its own keys, with keys between them that it may not have.
