@@ -53,6 +53,16 @@ impl Server {
                 }
                 require(!self.has_written(node, pages, earliest..=at), IN_THE_FUTURE)
             }
+            Ok(Response::Done) => match session.call() {
+                Request::Unlock(_, mark) | Request::Downgrade(_, mark) => {
+                    read_sets.check_unlocked(session.number(), mark)
+                }
+                Request::CommitPart { .. } => {
+                    let limit = self.deployment.settings.max_transaction_bytes;
+                    require(session.least_weight_so_far() <= limit, "the transaction is too large")
+                }
+                _ => Ok(()),
+            },
             Err(Refusal::Fenced(at)) => require(*at < earliest, IN_THE_FUTURE),
             _ => Ok(()),
         }
