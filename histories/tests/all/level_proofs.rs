@@ -58,7 +58,7 @@ fn proves(level: Level, ops: &[Op], viewer: u64, first: &Sentence, second: &Sent
             && !reads_from(&ops[write], &ops[read])
     };
     let mut known = given.clone();
-    if first.says("so the third comes before the second") {
+    if first.says("so the third comes before the second") || first.says("then the next three") {
         for step in first.named.chunks(3) {
             let &[read, source, other] = step else { return false };
             let premises = if level == Level::CausalConvergence { &given } else { &known };
