@@ -1,7 +1,7 @@
 //! Checks each reply to a transaction against the clock and the replicas of its gateway.
 
 use model::Moment;
-use spanner_keys::{Page, Refusal, Request, Response, Timestamp, View};
+use spanner_keys::{Page, Refusal, Request, Response, Timestamp, View, feed};
 
 use super::answers;
 use super::audit::{Verdict, require};
@@ -45,11 +45,18 @@ impl Server {
                 };
                 let is_strong = !matches!(view, View::At(_));
                 require(!is_strong || at >= session.called_at, BEFORE_THE_CALL)?;
+                let is_feed = reads.iter().any(|read| feed::since(read).is_some());
                 if session.is_calling && !self.deployment.is_served {
                     let is_held = node.gateway.hold().is_some_and(|hold| hold <= at);
                     require(is_strong || is_held, "it does not keep that time readable")?;
                     let reads = Reads { locker: None, at, now: at, known, reads };
                     self.check_local_reads(node, &reads, pages, earliest)?;
+                }
+                if is_feed {
+                    // It omits removals, so only its rows say which commits it shows.
+                    let rows = pages.iter().flat_map(|page| &page.rows);
+                    let mut shown = rows.filter_map(|(_, row)| feed::decode(row));
+                    return require(shown.all(|(time, _)| time < earliest), IN_THE_FUTURE);
                 }
                 require(!self.has_written(node, pages, earliest..=at), IN_THE_FUTURE)
             }
