@@ -297,8 +297,13 @@ impl Locks {
             return;
         }
         self.hashed.iter_mut().filter(|it| it.owner == id).for_each(|it| it.mode = Lock::Shared);
-        for ((target, mode), call) in owner.remove_locks(|(_, mode), _| *mode == Lock::Exclusive) {
-            self.remove_lock(id, target.clone(), mode);
+        let exclusive = owner.remove_locks(|(_, mode), _| *mode == Lock::Exclusive);
+        // All go first, because a grant has no effect while another lock covers its target.
+        for ((target, mode), _) in &exclusive {
+            self.remove_lock(id, target.clone(), *mode);
+        }
+        for ((target, _), call) in exclusive {
+            self.owners.get_mut(&id).expect("It has entered.").backdate(&target, call);
             self.grant_to_call(id, target, Lock::Shared, call);
         }
     }
@@ -398,6 +403,17 @@ impl Owner {
             holdings.insert(1, holding(Timestamp(NO_CALL), Vec::new()));
         }
         holdings
+    }
+
+    /// Lets the locks that cover a target last at least as long as those of a call. They may then
+    /// stand for that call's lock.
+    fn backdate(&mut self, target: &Target, call: u64) {
+        let span = target.to_span();
+        for ((held, _), its_call) in self.locks.iter().zip(&mut self.calls) {
+            if held.to_span().covers(&span) {
+                *its_call = call.min(*its_call);
+            }
+        }
     }
 
     /// Removes some locks from its own list, and returns them with their calls.

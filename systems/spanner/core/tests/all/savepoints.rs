@@ -134,6 +134,21 @@ fn a_downgrade_admits_a_reader_and_no_writer() {
 }
 
 #[test]
+fn a_downgraded_lock_outlasts_the_release_of_a_later_span_around_it() {
+    for view in [shared, exclusive] {
+        let mut cluster = two_ranges(None);
+        let holder = patient(&mut cluster);
+        cluster.get(2, exclusive(holder), "c");
+        let mark = mark(&mut cluster, 2);
+        cluster.scan(2, view(holder), forwards(span("a", "f")));
+        assert_eq!(cluster.call(2, Request::Downgrade(holder, mark)), Ok(Response::Done));
+        assert_eq!(cluster.call(2, Request::Unlock(holder, mark)), Ok(Response::Done));
+        assert!(is_free(&mut cluster, "c", Lock::Shared));
+        assert!(!is_free(&mut cluster, "c", Lock::Exclusive));
+    }
+}
+
+#[test]
 fn no_release_is_sent_while_a_node_has_an_earlier_version() {
     let mut cluster = two_ranges(None);
     let holder = patient(&mut cluster);
