@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use clap::Args;
 
-use self::record::{Section, ensure_quiet};
+use self::record::{Section, Ticks, ensure_quiet};
 use crate::measure::{
     Benchmark, Contender, RELIABLE_ROUNDS, Round, Samples, Size, USUAL_SECONDS, caption,
 };
@@ -128,7 +128,11 @@ impl Bench {
         }
         for number in 1..=self.rounds {
             eprintln!("== {}, round {number} of {}", benchmark.name, self.rounds);
+            let before = self.record.then(Ticks::now).transpose()?;
             (benchmark.round)(&round, &mut samples)?;
+            if let Some(before) = before {
+                before.ensure_undisturbed(&Ticks::now()?)?;
+            }
             ensure!(!samples.is_empty(), "--points matches no point of {}", benchmark.name);
             // The first turn may have an advantage, so it goes around.
             round.contenders.rotate_left(1);

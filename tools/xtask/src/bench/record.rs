@@ -16,6 +16,9 @@ const QUIET_SHARE: f64 = 0.1;
 /// The columns of `/proc/stat` for idle cores, and for cores that wait for the disk.
 const IDLE_COLUMNS: Range<usize> = 3..5;
 
+/// The column for the time in which the host of a virtual machine has run others.
+const STOLEN_COLUMN: usize = 7;
+
 /// A section of a page: a benchmark's command, and then its caption and its table, if it has them.
 pub struct Section {
     page: String,
@@ -85,18 +88,31 @@ pub fn ensure_quiet() -> Result<()> {
 }
 
 /// The time of all cores since the machine's start.
-struct Ticks {
+pub struct Ticks {
     all: f64,
     idle: f64,
+    stolen: f64,
 }
 
 impl Ticks {
-    fn now() -> Result<Ticks> {
+    /// Fails if other virtual machines have taken much of the cores between these two readings.
+    pub fn ensure_undisturbed(&self, later: &Ticks) -> Result<()> {
+        let share = (later.stolen - self.stolen) / (later.all - self.all);
+        ensure!(
+            share <= QUIET_SHARE,
+            "the host has taken {:.0} % of the cores, so nothing is recorded: try again later",
+            100.0 * share
+        );
+        Ok(())
+    }
+
+    pub fn now() -> Result<Ticks> {
         let statistics = fs::read_to_string("/proc/stat")?;
         let columns = statistics.lines().next().unwrap_or_default().split_whitespace().skip(1);
         let columns = columns.map(str::parse).collect::<Result<Vec<f64>, _>>()?;
         let idle = columns.get(IDLE_COLUMNS).context("/proc/stat has too few columns")?;
-        Ok(Ticks { all: columns.iter().sum(), idle: idle.iter().sum() })
+        let stolen = columns.get(STOLEN_COLUMN).copied().unwrap_or_default();
+        Ok(Ticks { all: columns.iter().sum(), idle: idle.iter().sum(), stolen })
     }
 }
 
@@ -132,6 +148,14 @@ mod tests {
             format!("# A\n\n{other}\n\nnew\n\nWhy.\n")
         );
         assert!(replace("    bench a put\n\n*Old.*\n\nA reason.\n\n| 2 |\n").is_err());
+    }
+
+    #[test]
+    fn a_round_from_which_the_host_has_taken_much_is_refused() {
+        let before = Ticks { all: 1000.0, idle: 500.0, stolen: 400.0 };
+        let after = |stolen| Ticks { all: 1100.0, idle: 500.0, stolen };
+        assert!(before.ensure_undisturbed(&after(405.0)).is_ok());
+        assert!(before.ensure_undisturbed(&after(430.0)).is_err());
     }
 
     #[test]
