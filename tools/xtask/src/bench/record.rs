@@ -16,7 +16,7 @@ const QUIET_SHARE: f64 = 0.1;
 /// The columns of `/proc/stat` for idle cores, and for cores that wait for the disk.
 const IDLE_COLUMNS: Range<usize> = 3..5;
 
-/// The column for the time in which the host of a virtual machine has run others.
+/// The column for steal time, in which the host has run other virtual machines.
 const STOLEN_COLUMN: usize = 7;
 
 /// A section of a page: a benchmark's command, and then its caption and its table, if it has them.
@@ -95,12 +95,12 @@ pub struct Ticks {
 }
 
 impl Ticks {
-    /// Fails if other virtual machines have taken much of the cores between these two readings.
+    /// Fails if the steal time between these two readings is high.
     pub fn ensure_undisturbed(&self, later: &Ticks) -> Result<()> {
         let share = (later.stolen - self.stolen) / (later.all - self.all);
         ensure!(
             share <= QUIET_SHARE,
-            "the host has taken {:.0} % of the cores, so nothing is recorded: try again later",
+            "steal time was {:.0} %, so nothing is recorded: try again when the host is less busy",
             100.0 * share
         );
         Ok(())
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_from_which_the_host_has_taken_much_is_refused() {
+    fn a_round_with_much_steal_time_is_refused() {
         let before = Ticks { all: 1000.0, idle: 500.0, stolen: 400.0 };
         let after = |stolen| Ticks { all: 1100.0, idle: 500.0, stolen };
         assert!(before.ensure_undisturbed(&after(405.0)).is_ok());
