@@ -150,10 +150,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             let released = self.kept.add(weight, self.state.slot, self.limits.kept_weight);
             return released.into_iter().for_each(|slot| self.order.discard_up_to(slot.min(held)));
         }
-        if !self.transfers.hold(weight)
-            && let Some(slot) = self.kept.add(weight, self.state.slot, self.limits.kept_weight)
-        {
-            self.order.discard_up_to(slot);
+        if self.transfers.hold(weight) {
+            return;
+        }
+        // The released commands precede the counted ones, and have about the same weight.
+        let counted = self.kept.weight + weight;
+        if let Some(last_slot) = self.kept.add(weight, self.state.slot, self.limits.kept_weight) {
+            self.release(last_slot, counted);
         }
     }
 

@@ -15,9 +15,18 @@ pub const MAX_OPEN_BATCHES: usize = 64;
 pub const FORWARD_WEIGHT: usize = 1 << 20;
 
 /// The total weight of the applied commands that a replica keeps for nodes that lag behind; it may
-/// keep up to twice as much. A node that lacks more receives the state instead. 4 MiB are 14,000
-/// puts of 256 bytes, and freeing them at once takes about a millisecond.
+/// keep up to twice as much. 4 MiB are 14,000 puts of 256 bytes, and freeing them at once takes
+/// about a millisecond. With this limit or a higher one, a leader also keeps what a connected
+/// follower lacks. A node that lacks more receives the state instead.
 pub const KEPT_WEIGHT: usize = 4 << 20;
+
+/// The weight of the further commands that a leader keeps for followers, or the size of the state
+/// if that is more; see `laggards.rs`. It covers a pause of 2.5 s under writes of 100 MB/s.
+pub(super) const LAG_WEIGHT: usize = 256 << 20;
+
+/// The retry intervals for which a leader keeps commands for a follower: 10 s. The clients of a
+/// follower that lags by more have given up.
+pub(super) const LAG_PERIODS: u32 = 5;
 
 /// The size of the commands that a replica keeps while a continuous backup runs. These are six
 /// seconds of 100,000 writes a second with 200 bytes each, which outlasts a node that hangs.
@@ -53,6 +62,12 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Returns the weight that a leader may keep for followers. Whoever keeps fewer commands than
+    /// usual wants to save memory or to cause transfers, and gets none.
+    pub(super) fn lag_weight(&self) -> usize {
+        if self.kept_weight < KEPT_WEIGHT { 0 } else { LAG_WEIGHT }
+    }
+
     /// Returns the number of commands that another thread gets at once. Copying the usual number
     /// takes a millisecond.
     pub(super) fn commands_per_work(&self) -> usize {

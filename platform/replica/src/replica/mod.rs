@@ -15,8 +15,8 @@
 //! then knows that the skipped command had no effect, and sends it again with a new number. The
 //! incarnation number is durable before the first command of that incarnation leaves the node.
 //!
-//! The order discards commands that all but the slowest nodes have applied. A node that needs one
-//! of them receives the state itself; see `transfer.rs`.
+//! The order discards commands that all but the slowest nodes have applied; see `laggards.rs`.
+//! A node that needs one of them receives the state itself; see `transfer.rs`.
 //!
 //! The system model is that of the order; `byzantine.rs` has what changes if nodes may lie. A
 //! request that a client repeats at another node is a new command for the replica. The machine can
@@ -32,6 +32,7 @@ mod incarnation;
 mod interface;
 mod introduction;
 pub mod journal;
+mod laggards;
 mod leadership;
 mod limits;
 mod mutant;
@@ -73,6 +74,7 @@ use distrust::Distrust;
 use identity::Introducing;
 use incarnation::Incarnation;
 use journal::Journal;
+use laggards::Backlog;
 use leadership::Leadership;
 use patience::PatientOrder;
 use reads::Reads;
@@ -97,6 +99,11 @@ pub struct Replica<O: Order, M: Machine> {
     has_state: bool,
     execution: Execution<M>,
     kept: KeptCommands,
+    backlog: Backlog,
+    /// The weight up to which the backlog may grow in any case. With 0, there is no backlog.
+    lag_weight: usize,
+    /// The seats to which this node is connected. They are all, unless the driver reports them.
+    connected: NodeSet,
     journal: Journal,
     /// The size of the commands that the journal keeps.
     journal_bytes: usize,
@@ -134,6 +141,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     ) -> Self {
         Replica {
             me,
+            lag_weight: limits.lag_weight(),
             limits,
             order,
             patient: None,
@@ -141,6 +149,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             has_state: false,
             execution: Execution::new(),
             kept: KeptCommands::default(),
+            backlog: Backlog::default(),
+            connected: NodeSet::first(NodeSet::CAPACITY),
             journal: Journal::default(),
             journal_bytes: limits::JOURNAL_BYTES,
             transfers: Transfers { offered: None, incoming: None },

@@ -36,10 +36,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         self.patient.as_ref().map_or(now, |patient| (patient.working_time)(&self.order, now))
     }
 
-    /// Tells the order to which members this node is connected, if it depends on that.
+    /// Notes to which members this node is connected, and tells the order if it depends on that.
     pub(crate) fn note_connections(&mut self, members: &[NodeId], out: &mut Out<Self>) {
+        let seats = members.iter().map(|member| seat(*member)).collect();
+        self.connected = seats;
         if let Some(PatientOrder { note_connections, .. }) = self.patient {
-            let seats = members.iter().map(|member| seat(*member)).collect();
             self.with_order(out, |order, out| note_connections(order, seats, out));
         }
     }

@@ -97,11 +97,15 @@ where
         },
     ];
 
-    /// A replica that releases commands lets the order discard those that it released before.
+    /// A replica that releases commands lets the order discard those that it released before. Only
+    /// a leader may keep them for a follower that lacks them.
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
         let released = before.kept.from;
         let has_released = after.kept.from > released && released > 0 && !after.is_distrusting();
-        if has_released && after.order.base_at(released - 1).is_some() {
+        if has_released
+            && after.order.base_at(released - 1).is_some()
+            && !(before.may_keep(released) || after.may_keep(released))
+        {
             return Err(format!("The order of {} keeps commands before {released}.", after.me));
         }
         let has_latest = |replica: &Self| replica.order.base_at(after.kept.from - 1).is_some();
@@ -120,6 +124,11 @@ where
     fn check_at_rest(replicas: &[&Self]) -> Result<(), String> {
         if let Some(replica) = replicas.iter().find(|replica| replica.has_pending_requests()) {
             return Err(format!("{} has not replied to all requests.", replica.me));
+        }
+        for replica in replicas {
+            if !replica.backlog.is_empty() && !replica.may_keep(replica.kept.from) {
+                return Err(format!("{} keeps commands that no follower needs.", replica.me));
+            }
         }
         let is_busy = |replica: &&&Self| {
             let is_offering = replica.transfers.offered.is_some() || replica.is_retry_set;

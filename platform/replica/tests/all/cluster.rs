@@ -25,6 +25,9 @@ const MESSAGE_TIME: Duration = Duration::from_micros(20);
 /// The command that takes long.
 pub const LONG: u64 = 0;
 
+/// The command that weighs as much as its value: 1 MiB.
+pub const HEAVY: u64 = 1 << 20;
+
 /// A machine that adds its commands up.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Sum(pub u64);
@@ -37,6 +40,10 @@ impl Machine for Sum {
 
     fn part(&self, from: &Bytes) -> (u64, Option<Bytes>) {
         if from.is_empty() { (0, Some("last".into())) } else { (self.0, None) }
+    }
+
+    fn weight(command: &u64) -> usize {
+        if *command == HEAVY { HEAVY as usize } else { 1 }
     }
 
     /// Returns the weight of a few commands, which a leader keeps during a transfer.

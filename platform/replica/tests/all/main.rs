@@ -8,6 +8,7 @@ mod journal;
 mod membership;
 mod moves;
 mod mutants;
+mod orders;
 mod rollback;
 mod seats;
 mod transfers;

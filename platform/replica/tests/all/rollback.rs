@@ -1,40 +1,15 @@
 //! A node that starts from an older copy of its disk stops, and no other node does.
 
-use model::order::Order;
 use model::{Event, NodeId};
 use protocols_order::multi_paxos::{self, MultiPaxos};
-use protocols_order::zab::{self, Zab};
 use replica::{Operation, ReplicatedCommand};
 use served::{Exit, Input, Output};
 
 use crate::cluster::{Cluster, Disk, MessageOf, Ordered};
-
-trait Tested: Order<Command = Ordered, Record: Send, Base: Send> {}
-
-impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Tested for O {}
-
-fn raft() -> Cluster {
-    Cluster::new(None)
-}
-
-fn zab() -> Cluster<Zab<Ordered>> {
-    Cluster::over(|_, me, founders| {
-        let mut setup = zab::Setup::new(me, founders);
-        setup.saves_commit = true;
-        Zab::new(setup)
-    })
-}
+use crate::orders::{Tested, raft, with_follower, zab};
 
 fn multi_paxos() -> Cluster<MultiPaxos<Ordered>> {
     Cluster::over(|_, me, founders| MultiPaxos::new(multi_paxos::Setup::new(me, founders.len())))
-}
-
-/// Founds a cluster of three, and returns it with one of its followers.
-fn with_follower<O: Tested>(cluster: Cluster<O>) -> (Cluster<O>, NodeId) {
-    let mut cluster = cluster.found(3);
-    cluster.update(ReplicatedCommand::Machine(1));
-    let follower = NodeId((cluster.leader().0 + 1) % 3);
-    (cluster, follower)
 }
 
 /// Asks a node to add a number, which is also the id of the call.

@@ -19,6 +19,8 @@ pub(super) struct Setup {
     pub refuses_removed: bool,
     /// See [`Limits::kept_weight`].
     pub kept_weight: usize,
+    /// The further weight that a leader keeps for followers that lag.
+    pub lag_weight: usize,
     pub voter_limit: Option<VoterLimit>,
     pub mutant: Option<MutantIndex>,
 }
@@ -46,7 +48,7 @@ impl Setup {
         let limits = Limits { kept_weight: self.kept_weight, ..Limits::default() };
         let replica =
             Replica::with_limits(me, founders, A::order(me, founders), Default::default(), limits);
-        Membership::new(setup, replica)
+        Membership::new(setup, replica.with_lag_weight(self.lag_weight))
             .with_voter_limit(self.voter_limit)
             .with_mutant(self.mutant.and_then(MutantIndex::of_membership))
     }
