@@ -413,7 +413,8 @@ impl PlannedRun<'_> {
             self.simulation.quiet();
         }
         let mut liveness = Ok(());
-        for round in 1..=SETTLING_SPANS {
+        let mut were_clients_busy = false;
+        for round in 1..=SETTLING_SPANS + 1 {
             let end = begin + round * plan.settle;
             match plan.quiet {
                 true => self.run_to_rest(end, plan, remaining),
@@ -429,10 +430,13 @@ impl PlannedRun<'_> {
             if plan.quiet && !self.simulation.monitor().has_all_requests(core) {
                 return Ok(());
             }
-            liveness = liveness.and_then(|()| self.clients.settled().map_err(Violation::Liveness));
+            let clients = self.clients.settled().map_err(Violation::Liveness);
+            // Nodes can come to rest only after their clients, so they then get one more span.
+            let has_just_finished = plan.quiet && were_clients_busy && clients.is_ok();
+            were_clients_busy = clients.is_err();
             let rest = self.simulation.check_rest();
-            liveness = liveness.and(rest);
-            if liveness.is_ok() {
+            liveness = liveness.and(clients).and(rest);
+            if liveness.is_ok() || (round >= SETTLING_SPANS && !has_just_finished) {
                 break;
             }
         }

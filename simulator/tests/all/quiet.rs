@@ -6,9 +6,11 @@ use std::time::Duration;
 use model::{Never, NodeId, NodeSet, Out, Process};
 use monitors::Monitor;
 use serde::{Deserialize, Serialize};
-use simulator::timed::{Conditions, SECONDS, Violation};
+use simulator::timed::{Conditions, MILLIS, SECONDS, Violation};
 use simulator::trace::Epoch;
-use simulator::{AnySubject, Options, Plan, Subject, SystemModel, draw, perform};
+use simulator::{
+    AnySubject, Clients, DrawRequest, Options, Plan, Subject, SystemModel, Workload, draw, perform,
+};
 
 /// Something that nodes do without end, although no client ever makes a request.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -18,6 +20,8 @@ enum Habit {
     EchoHeartbeats,
     SendToItself,
     Save,
+    /// Saves ten times a second, and ends after this many times.
+    SaveUpTo(u64),
     Output,
     ChangeEpoch,
     SetDueTimer,
@@ -80,7 +84,8 @@ impl Process for Idler {
         match self.habit {
             Habit::SendHeartbeats => out.send(other, Message::Heartbeat),
             Habit::SendOther => out.send(other, Message::Other),
-            Habit::Save => {
+            Habit::SaveUpTo(last) if self.saved == last => {}
+            Habit::Save | Habit::SaveUpTo(_) => {
                 self.saved += 1;
                 out.save(Count(self.saved));
             }
@@ -150,10 +155,42 @@ impl Subject for Habit {
     }
 }
 
-/// Returns the violation of a run without requests and faults, which takes a few seconds.
+/// Clients that are busy until a time.
+#[derive(Clone, Copy)]
+struct BusyUntil(Option<u64>);
+
+impl Workload<Never, Count> for BusyUntil {
+    fn clients<'a>(
+        &self,
+        _: &Plan,
+        _: DrawRequest<'a, Never>,
+    ) -> Box<dyn Clients<Never, Count> + 'a> {
+        Box::new(*self)
+    }
+}
+
+impl Clients<Never, Count> for BusyUntil {
+    fn next(&self) -> Option<u64> {
+        self.0
+    }
+
+    fn act(&mut self, now: u64, _: NodeSet) -> Option<(NodeId, Never)> {
+        self.0.take_if(|end| *end <= now);
+        None
+    }
+
+    fn settled(&self) -> Result<(), String> {
+        if self.0.is_none() { Ok(()) } else { Err("The clients are busy.".into()) }
+    }
+}
+
 fn violation(habit: Habit, quiet: bool) -> Option<Violation> {
-    let subject = AnySubject::from(habit);
-    let drawn = draw(&subject, 1, &Options::default());
+    violation_of(&AnySubject::from(habit), quiet)
+}
+
+/// Returns the violation of a run without requests and faults. Its last settling span ends at 25 s.
+fn violation_of(subject: &AnySubject, quiet: bool) -> Option<Violation> {
+    let drawn = draw(subject, 1, &Options::default());
     let plan = Plan {
         conditions: Conditions::calm(),
         heal: 20 * SECONDS,
@@ -161,7 +198,7 @@ fn violation(habit: Habit, quiet: bool) -> Option<Violation> {
         quiet,
         ..drawn
     };
-    perform(&subject, &plan, 1, 0).violation
+    perform(subject, &plan, 1, 0).violation
 }
 
 #[test]
@@ -179,6 +216,16 @@ fn nodes_without_a_task_may_only_send_heartbeats() {
         assert!(what.contains(expected), "{habit:?}: {what}");
         assert_eq!(violation(habit, false), None, "Clients may be the reason for {habit:?}.");
     }
+}
+
+#[test]
+fn nodes_get_time_to_rest_after_clients_that_finish_in_the_last_span() {
+    let run = |habit: Habit, end| violation_of(&AnySubject::new(habit, BusyUntil(Some(end))), true);
+    let (late, too_late) = (24_600 * MILLIS, 25_100 * MILLIS);
+    assert_eq!(run(Habit::SaveUpTo(227), late), None);
+    assert!(run(Habit::SaveUpTo(227), 22 * SECONDS).is_some());
+    assert!(run(Habit::SaveUpTo(227), too_late).is_some());
+    assert!(run(Habit::Save, late).is_some());
 }
 
 /// A node outside the core can be the leader if it stays up. It does so only if the core waits.
