@@ -129,7 +129,8 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
         1
     }
 
-    /// Returns the approximate size of the state in bytes of memory, for status reports.
+    /// Returns the approximate size of the state in bytes of memory, for status reports. A
+    /// leader keeps up to as much of its log for nodes that lag.
     fn size(&self) -> u64 {
         0
     }

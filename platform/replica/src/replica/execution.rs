@@ -101,11 +101,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     ) {
         for (origin, reply) in results {
             let is_own = origin.node == self.me && origin.incarnation == self.incarnation.number;
-            let update = if is_own { self.updates.pending.remove(&origin.number) } else { None };
+            let update = if is_own { self.updates.remove(origin.number) } else { None };
             let Some(Update { id, body, .. }) = update else { continue };
             match reply {
                 Some(reply) => out.indicate(Indication::Reply { id, reply }),
-                None => self.updates.enqueue(id, body), // It was skipped, so it had no effect.
+                None => self.enqueue(id, body), // It was skipped, so it had no effect.
             }
         }
         self.has_state |= self.execution.commands.is_empty();

@@ -3,7 +3,7 @@
 //! Every node keeps only its latest commands (`KEPT_WEIGHT`). Under large writes, a follower that
 //! pauses for a fraction of a second lacks more than that. It would then fetch the whole state,
 //! which can take longer than its clients wait, and their pending updates would have no known
-//! result. So a leader keeps what a connected follower lacks, for as long as clients wait.
+//! result. So a leader keeps what a connected follower lacks, for a few seconds.
 //!
 //! A higher limit for all nodes would do the same, but would cost that memory all the time. Nothing
 //! is kept for a node that is down: it has no clients, and the state may be smaller than the log.
@@ -105,14 +105,15 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Returns whether this node may keep the command of a slot, because a follower lacks it.
     pub(super) fn may_keep(&self, slot: u64) -> bool {
-        let needs_it = |last: &u64| *last < slot && self.order.base_at(*last).is_some();
-        self.lag_weight > 0 && self.follower_slots().iter().any(needs_it)
+        self.lag_weight > 0 && self.follower_slots().iter().any(|last| *last < slot)
     }
 
-    /// Returns the last slots of the connected followers, as far as the order knows them.
+    /// Returns the last slots of the connected followers that can continue from the log, as far as
+    /// the order knows them.
     fn follower_slots(&self) -> Vec<u64> {
         let others = self.connected.iter().filter(|node| *node != self.me);
-        others.map(|node| self.order.last_slot_of(node)).filter(|slot| *slot > 0).collect()
+        let slots = others.map(|node| self.order.last_slot_of(node));
+        slots.filter(|slot| *slot > 0 && self.order.base_at(*slot).is_some()).collect()
     }
 
     /// Returns the limits of the backlog. While the state outweighs it, a transfer costs more.

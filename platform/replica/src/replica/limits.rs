@@ -14,6 +14,10 @@ pub const MAX_OPEN_BATCHES: usize = 64;
 /// command that reaches the limit is still included.
 pub const FORWARD_WEIGHT: usize = 1 << 20;
 
+/// The number of full messages that a follower forwards before the first is applied. They add up
+/// to less than the 8 MiB that a server queues for a peer, so none is sent only to be dropped there.
+const FORWARD_WINDOW: usize = 6;
+
 /// The total weight of the applied commands that a replica keeps for nodes that lag behind; it may
 /// keep up to twice as much. 4 MiB are 14,000 puts of 256 bytes, and freeing them at once takes
 /// about a millisecond. With this limit or a higher one, a leader also keeps what a connected
@@ -24,9 +28,10 @@ pub const KEPT_WEIGHT: usize = 4 << 20;
 /// if that is more; see `laggards.rs`. It covers a pause of 2.5 s under writes of 100 MB/s.
 pub(super) const LAG_WEIGHT: usize = 256 << 20;
 
-/// The retry intervals for which a leader keeps commands for a follower: 10 s. The clients of a
-/// follower that lags by more have given up.
-pub(super) const LAG_PERIODS: u32 = 5;
+/// The retry intervals for which a leader keeps commands for a follower. These 6 s are just
+/// below the usual timeout of a request: a follower that lags by more can serve no client, so it
+/// skips ahead with the state.
+pub(super) const LAG_PERIODS: u32 = 3;
 
 /// The size of the commands that a replica keeps while a continuous backup runs. These are six
 /// seconds of 100,000 writes a second with 200 bytes each, which outlasts a node that hangs.
@@ -62,8 +67,13 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Returns the weight that a leader may keep for followers. Whoever keeps fewer commands than
-    /// usual wants to save memory or to cause transfers, and gets none.
+    /// Returns the weight of the forwarded updates at which further ones wait.
+    pub(super) fn forward_window(&self) -> usize {
+        self.forward_weight.saturating_mul(FORWARD_WINDOW)
+    }
+
+    /// Returns the weight that a leader may keep for followers. It keeps none if `kept_weight` is
+    /// lowered, because the purpose of that is to save memory or to cause transfers.
     pub(super) fn lag_weight(&self) -> usize {
         if self.kept_weight < KEPT_WEIGHT { 0 } else { LAG_WEIGHT }
     }

@@ -75,12 +75,18 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         queued.fold(self.state.time, u64::max)
     }
 
+    /// Takes an update, which the next flush sends.
+    pub(super) fn enqueue(&mut self, id: u64, body: M::Command) {
+        let weight = M::weight(&body);
+        self.updates.enqueue(id, body, weight);
+    }
+
     /// Forwards the unsent updates to the leader, or proposes them if this node leads.
     pub(super) fn send_updates(&mut self, leader: NodeId, out: &mut Out<Self>) {
         if leader == self.me {
             return self.propose_updates(out);
         }
-        let unsent = mem::take(&mut self.updates.unsent);
+        let unsent = self.updates.take_within(self.limits.forward_window());
         let commands = unsent.into_iter().filter_map(|number| self.command(number)).collect();
         for commands in split_by_weight::<M>(commands, self.limits.forward_weight) {
             // A crash that makes this node forget the command is harmless: the command is applied

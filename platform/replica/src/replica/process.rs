@@ -128,12 +128,21 @@ where
             return; // The order has not started.
         }
         let proposer = if is_own_proposer { Some(self.me) } else { self.leadership.leader };
-        if let Some(proposer) = proposer.filter(|_| self.incarnation.is_durable) {
+        let proposer = if self.incarnation.is_durable { proposer } else { None };
+        if let Some(proposer) = proposer {
             self.send_updates(proposer, out);
             self.send_reads(out);
         }
+        let is_window_full = !self.updates.unsent.is_empty();
         self.with_order(out, |order, out| order.flush(out));
         self.execute_some(out);
+        if is_window_full
+            && let Some(leader) = proposer
+            && leader != self.me
+            && self.leadership.leader == proposer
+        {
+            self.send_updates(leader, out); // The executed updates have made room.
+        }
         if !self.reads.early.is_empty() && self.serves_local_reads() {
             let reads = mem::take(&mut self.reads.early);
             self.reply_to_reads(reads, out);
@@ -170,7 +179,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             }
             Operation::Update(body) => {
                 self.keep_name(&body, out);
-                self.updates.enqueue(id, body);
+                self.enqueue(id, body);
             }
         }
         self.set_retry_timer(out);

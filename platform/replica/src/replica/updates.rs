@@ -10,13 +10,15 @@ use crate::Machine;
 /// The updates that are not yet applied.
 ///
 /// Invariants: `pending` holds no number that was answered, and numbers in `unsent` that are
-/// missing from `pending` are skipped.
+/// missing from `pending` are skipped. `unsent` ascends.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Updates<C> {
     /// The last number given to an update.
     pub last_number: u64,
     /// The updates by number.
     pub pending: BTreeMap<u64, Update<C>>,
+    /// The total weight of `pending`.
+    weight: usize,
     /// The numbers of the updates to send to the leader.
     pub unsent: Vec<u64>,
     /// The highest number of an update that was dropped because its client no longer waits. Only an
@@ -29,20 +31,50 @@ pub(super) struct Updates<C> {
 pub(super) struct Update<C> {
     pub id: u64,
     pub body: C,
+    weight: usize,
     /// Whether the update was already pending when the retry timer last fired.
     is_old: bool,
 }
 
 impl<C> Updates<C> {
     pub fn new() -> Updates<C> {
-        Updates { last_number: 0, pending: BTreeMap::new(), unsent: Vec::new(), last_forgotten: 0 }
+        Updates {
+            last_number: 0,
+            pending: BTreeMap::new(),
+            weight: 0,
+            unsent: Vec::new(),
+            last_forgotten: 0,
+        }
     }
 
     /// Gives an update the next number, and marks it as unsent.
-    pub fn enqueue(&mut self, id: u64, body: C) {
+    pub fn enqueue(&mut self, id: u64, body: C, weight: usize) {
         self.last_number += 1;
-        self.pending.insert(self.last_number, Update { id, body, is_old: false });
+        self.weight += weight;
+        self.pending.insert(self.last_number, Update { id, body, weight, is_old: false });
         self.unsent.push(self.last_number);
+    }
+
+    /// Removes and returns an update.
+    pub fn remove(&mut self, number: u64) -> Option<Update<C>> {
+        let update = self.pending.remove(&number)?;
+        self.weight -= update.weight;
+        Some(update)
+    }
+
+    /// Takes the unsent updates before which less than `window` is pending. The others wait until
+    /// earlier ones are applied. The first update is always within the window.
+    pub fn take_within(&mut self, window: usize) -> Vec<u64> {
+        if self.unsent.is_empty() || self.weight < window {
+            return mem::take(&mut self.unsent);
+        }
+        let mut weight = 0;
+        let last = self.pending.iter().find(|(_, update)| {
+            weight += update.weight;
+            weight >= window
+        });
+        let count = self.unsent.partition_point(|it| last.is_none_or(|(last, _)| it <= last));
+        self.unsent.drain(..count).collect()
     }
 
     /// Marks all updates as unsent.
@@ -68,13 +100,17 @@ impl<C> Updates<C> {
     /// Removes and returns the updates up to a number.
     pub fn take_up_to(&mut self, number: u64) -> impl Iterator<Item = Update<C>> + use<C> {
         let later = self.pending.split_off(&(number + 1));
-        mem::replace(&mut self.pending, later).into_values()
+        let taken = mem::replace(&mut self.pending, later);
+        self.weight -= taken.values().map(|update| update.weight).sum::<usize>();
+        taken.into_values()
     }
 
     /// Drops the updates whose ids are below `before`.
     pub fn forget(&mut self, before: u64) {
-        let dropped = self.pending.extract_if(.., |_, update| update.id < before);
-        self.last_forgotten = dropped.map(|(number, _)| number).fold(self.last_forgotten, u64::max);
+        for (number, update) in self.pending.extract_if(.., |_, update| update.id < before) {
+            self.last_forgotten = self.last_forgotten.max(number);
+            self.weight -= update.weight;
+        }
         self.unsent.retain(|number| self.pending.contains_key(number));
     }
 }

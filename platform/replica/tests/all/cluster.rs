@@ -350,6 +350,10 @@ impl<O: Order<Command = Ordered, Record: Send, Base: Send>> Cluster<O> {
         true
     }
 
+    pub fn in_flight(&self) -> impl Iterator<Item = &MessageOf<O>> {
+        self.in_flight.iter().map(|(_, _, message)| message)
+    }
+
     /// Runs until a chosen message to a node is in flight, and takes it out of the network.
     pub fn intercept(
         &mut self,

@@ -3,6 +3,7 @@
 mod cluster;
 mod directory;
 mod fleet;
+mod forwards;
 mod founders;
 mod journal;
 mod membership;

@@ -97,7 +97,7 @@ fn a_leader_gives_up_a_silent_follower_but_not_one_that_has_paused_later() {
     let [silent, paused] = [1, 2].map(|offset| NodeId((leader.0 + offset) % 5));
     cluster.isolated = vec![silent];
     write_mebibytes(&mut cluster, 40);
-    pass(&mut cluster, Duration::from_secs(9));
+    pass(&mut cluster, Duration::from_secs(5));
 
     cluster.isolated.push(paused);
     write_mebibytes(&mut cluster, 20);

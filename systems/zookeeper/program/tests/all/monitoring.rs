@@ -136,7 +136,7 @@ fn mntr_measures_writes_sessions_and_members_that_catch_up() {
     wait_for_metrics(&site, leader, 1, "revalidate_count stale_sessions_expired");
     wait_for_metrics(&site, follower, 1, "connection_drop_count");
 
-    // The leader keeps at most 8 MiB of its log for others.
+    // The leader keeps at most 8 MiB of its log for a node that is not connected.
     for _ in 0..12 {
         client.set("/a", &vec![0; 1_000_000]).unwrap();
     }
