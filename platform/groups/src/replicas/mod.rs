@@ -51,6 +51,7 @@ pub struct Groups<M: Machine> {
     active: BTreeSet<GroupId>,
     /// The groups whose logs are longer than [`Settings::kept_bytes`].
     untrimmed: BTreeSet<GroupId>,
+    last_trim: ticks::Trim,
     transfers: Transfers<M>,
     events: VecDeque<Event<M::Command, M::Output>>,
     effects: EffectBuffer<Consensus<M>>,
@@ -90,6 +91,7 @@ impl<M: Machine> Groups<M> {
             watched: BTreeSet::new(),
             active: BTreeSet::new(),
             untrimmed: BTreeSet::new(),
+            last_trim: ticks::Trim::default(),
             transfers: Transfers::default(),
             events: VecDeque::new(),
             effects: EffectBuffer::default(),

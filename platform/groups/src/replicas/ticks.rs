@@ -14,6 +14,14 @@ use crate::machine::{Machine, Parent};
 /// The ticks for which a leader repeats its commit index after the followers have all entries.
 pub(crate) const QUIET_TICKS: Ticks = 2;
 
+/// When the logs were trimmed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Trim {
+    at: Ticks,
+    /// The bytes of all entries that the node had applied by then.
+    logged: u64,
+}
+
 impl<M: Machine> Groups<M> {
     /// Lets one tick pass.
     pub fn tick<P: Parent<M>>(&mut self, out: &mut Out<P>) {
@@ -29,7 +37,7 @@ impl<M: Machine> Groups<M> {
         if self.now.is_multiple_of(self.settings.election) {
             self.save_applied_slots(out);
         }
-        if self.now.is_multiple_of(self.settings.log_ticks) {
+        if self.now - self.last_trim.at >= self.settings.log_ticks {
             self.trim();
         }
     }
@@ -109,9 +117,18 @@ impl<M: Machine> Groups<M> {
         }
     }
 
-    /// Discards the entries that were applied before the last trim. That happens by itself every
-    /// [`log_ticks`](crate::Settings::log_ticks).
+    /// Trims the logs if more than so many bytes were applied since the last trim.
+    pub fn trim_after(&mut self, bytes: u64) {
+        if self.logged - self.last_trim.logged > bytes {
+            self.trim();
+        }
+    }
+
+    /// Discards the entries that were applied before the last trim. That happens by itself
+    /// [`log_ticks`](crate::Settings::log_ticks) after it. Two trims in short succession would
+    /// leave nothing for a follower that has paused.
     pub fn trim(&mut self) {
+        self.last_trim = Trim { at: self.now, logged: self.logged };
         self.untrimmed.retain(|id| {
             let Some(group) = self.groups.get_mut(id) else { return false };
             let needed = self.transfers.oldest_slot(*id).unwrap_or(u64::MAX);

@@ -176,3 +176,19 @@ fn a_full_window_stops_large_messages_until_the_peer_answers() {
         network.run(1);
     }
 }
+
+#[test]
+fn an_early_trim_postpones_the_next_periodic_one() {
+    for phase in 0..5 {
+        let mut network = Network::new(&[0, 1, 2]);
+        let is_logged = |it: &Network| it.nodes[&0].get(FIRST).unwrap().logged_commands().eq(&[7]);
+        network.run(phase);
+        network.with(0, |groups, _| groups.trim());
+        assert!(network.propose(FIRST, 7));
+        network.with(0, |groups, _| groups.trim());
+        network.run(4);
+        assert!(is_logged(&network), "{phase}");
+        network.run(1);
+        assert!(!is_logged(&network), "{phase}");
+    }
+}

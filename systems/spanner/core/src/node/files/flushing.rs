@@ -45,12 +45,8 @@ impl Node {
             return;
         }
         let intake = self.groups.intake();
-        let logged = self.groups.logged();
         let settings = &self.local.settings;
-        if logged - self.store.trimmed_at > settings.log_bytes() {
-            self.store.trimmed_at = logged;
-            self.groups.trim();
-        }
+        self.groups.trim_after(settings.log_bytes());
         if intake - self.store.counted_at > settings.memory_bytes / COUNT_DIVISOR {
             self.count_memory();
         }

@@ -56,8 +56,6 @@ pub(crate) struct Store {
     stored: u64,
     /// The intake of the groups at the last count.
     counted_at: u64,
-    /// The bytes that they had logged at the last early trim of their logs.
-    trimmed_at: u64,
     /// The number of seals since the start.
     seals: u32,
     /// The replicas whose memtables are being swept.
