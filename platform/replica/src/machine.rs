@@ -130,7 +130,7 @@ pub trait Machine: Clone + Eq + Hash + Debug + Default + 'static {
     }
 
     /// Returns the approximate size of the state in bytes of memory, for status reports. A
-    /// leader keeps up to as much of its log for nodes that lag.
+    /// replica keeps up to as much of its log for nodes that lag.
     fn size(&self) -> u64 {
         0
     }

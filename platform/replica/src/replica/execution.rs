@@ -14,8 +14,8 @@ use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
-use model::Out;
 use model::order::Order;
+use model::{Moment, Out};
 
 use super::Replica;
 use super::interface::{Command, Indication, Timer};
@@ -43,7 +43,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             let weight = weight_of::<M>(command.as_ref());
             self.journal.record(command.as_ref(), self.journal_bytes);
             self.state.execute(command); // Its client is gone.
-            self.discard_old_commands(weight);
+            self.discard_old_commands(weight, Moment::ZERO);
             self.drop_late_state();
         }
     }
@@ -109,7 +109,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             }
         }
         self.has_state |= self.execution.commands.is_empty();
-        self.discard_old_commands(weight);
+        self.discard_old_commands(weight, out.now());
         self.serve_waiting_reads(out);
     }
 
@@ -141,7 +141,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
     }
 
     /// Lets the order discard commands once this node has executed enough later ones.
-    fn discard_old_commands(&mut self, weight: usize) {
+    fn discard_old_commands(&mut self, weight: usize, now: Moment) {
         if let Some(distrust) = &mut self.distrust {
             let is_checkpoint = distrust.keep_if_needed(&self.state, &self.order);
             let weight = weight
@@ -156,7 +156,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         // The released commands precede the counted ones, and have about the same weight.
         let counted = self.kept.weight + weight;
         if let Some(last_slot) = self.kept.add(weight, self.state.slot, self.limits.kept_weight) {
-            self.release(last_slot, counted);
+            self.release(last_slot, counted, now);
         }
     }
 

@@ -1,32 +1,34 @@
-//! The further commands that a leader keeps for followers that lag behind.
+//! The further commands that a replica keeps for followers that lag behind.
 //!
-//! Every node keeps only its latest commands (`KEPT_WEIGHT`). Under large writes, a follower that
-//! pauses for a fraction of a second lacks more than that. It would then fetch the whole state,
-//! which can take longer than its clients wait, and their pending updates would have no known
-//! result. So a leader keeps what a connected follower lacks, for a few seconds.
+//! Every node keeps its latest commands (`KEPT_WEIGHT`). Under large writes, a follower that pauses
+//! for a fraction of a second lacks more than that. It would then fetch the whole state, which can
+//! take longer than its clients wait, and their pending updates would have no known result. So for
+//! a few seconds a node keeps more, in two cases:
+//! - A leader keeps what a connected follower lacks. A node that is down has no clients.
+//! - Every member keeps a share of the state's size. It may be the next leader, but does not know
+//!   what the others lack. A larger state takes longer to fetch, and so is worth more memory.
 //!
-//! A higher limit for all nodes would do the same, but would cost that memory all the time. Nothing
-//! is kept for a node that is down: it has no clients, and the state may be smaller than the log.
+//! A higher limit for all nodes would do the same, but would cost that memory all the time.
 
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
-use core::time::Duration;
+use core::ops::Range;
 
+use model::Moment;
 use model::order::Order;
 
 use super::Replica;
 use super::interface::Command;
-use super::limits::LAG_PERIODS;
+use super::limits::{LAG_PERIODS, SPARE_DIVISOR};
 use crate::Machine;
 
-/// The commands that the order would have discarded, had no follower lacked them.
+/// The commands that the order would have discarded, if no follower could lack them.
 ///
-/// Invariant: the slots of `batches` ascend, and follow `discarded`.
+/// Invariant: the slots of `batches` ascend.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Backlog {
-    /// The slot up to which the order has discarded commands.
-    discarded: u64,
     batches: VecDeque<Batch>,
+    /// The total weight of `batches`.
+    weight: u64,
 }
 
 /// Commands that the order discards together.
@@ -34,15 +36,8 @@ pub(super) struct Backlog {
 struct Batch {
     last_slot: u64,
     weight: u64,
-    /// The time of the log at which the batch was released.
-    time: u64,
-}
-
-/// The limits of a backlog.
-#[derive(Clone, Copy)]
-struct Allowance {
-    weight: u64,
-    age: Duration,
+    /// The time at which the batch is discarded in any case.
+    deadline: Moment,
 }
 
 impl Backlog {
@@ -50,28 +45,16 @@ impl Backlog {
         self.batches.is_empty()
     }
 
-    fn weight(&self) -> u64 {
-        self.batches.iter().map(|batch| batch.weight).sum()
-    }
-
     fn push(&mut self, batch: Batch) {
-        let previous = self.batches.back().map_or(self.discarded, |last| last.last_slot);
+        let previous = self.batches.back().map_or(0, |last| last.last_slot);
         assert!(batch.last_slot >= previous, "Batches follow each other.");
+        self.weight += batch.weight;
         self.batches.push_back(batch);
     }
 
-    /// Drops batches until a follower needs the first one next, within the allowance. A follower
-    /// that lacks an earlier batch needs the state anyway, so nothing more is kept for it.
-    fn trim(&mut self, followers: &[u64], allowance: Allowance, now: u64) {
-        while let Some(&Batch { last_slot, time, .. }) = self.batches.front() {
-            let is_needed = followers.iter().any(|slot| (self.discarded..last_slot).contains(slot));
-            let age = Duration::from_millis(now.saturating_sub(time));
-            if is_needed && age < allowance.age && self.weight() <= allowance.weight {
-                return;
-            }
-            self.batches.pop_front();
-            self.discarded = last_slot;
-        }
+    fn pop(&mut self) {
+        let batch = self.batches.pop_front().expect("The caller has seen the first batch.");
+        self.weight -= batch.weight;
     }
 }
 
@@ -82,45 +65,53 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         Replica { lag_weight, ..self }
     }
 
-    /// Lets the order discard the commands up to a slot, as far as no follower needs them. `weight`
-    /// is that of the commands which were not released before.
-    pub(super) fn release(&mut self, last_slot: u64, weight: usize) {
+    /// Lets the order discard the commands up to a slot, as far as no follower may need them.
+    /// `weight` is that of the commands which were not released before.
+    pub(super) fn release(&mut self, last_slot: u64, weight: usize, now: Moment) {
         if self.lag_weight == 0 {
             return self.order.discard_up_to(last_slot);
         }
-        let time = self.state.time;
-        self.backlog.push(Batch { last_slot, weight: weight as u64, time });
-        self.trim_backlog(time);
+        let deadline = now + self.limits.retry_interval.saturating_mul(LAG_PERIODS);
+        self.backlog.push(Batch { last_slot, weight: weight as u64, deadline });
+        self.trim_backlog(now);
     }
 
-    /// Lets the order discard what no follower needs any longer, at this time of the log.
-    pub(super) fn trim_backlog(&mut self, now: u64) {
-        let earlier = self.backlog.discarded;
-        let followers = self.follower_slots();
-        self.backlog.trim(&followers, self.allowance(), now);
-        if self.backlog.discarded > earlier {
-            self.order.discard_up_to(self.backlog.discarded);
+    /// Lets the order discard the batches that are too old, or that no follower may need.
+    pub(super) fn trim_backlog(&mut self, now: Moment) {
+        // The order discards once, because each call moves the rest of its log.
+        let mut discarded = 0;
+        while let Some(&Batch { last_slot, deadline, .. }) = self.backlog.batches.front() {
+            if now < deadline && self.may_keep(discarded..last_slot) {
+                break;
+            }
+            self.backlog.pop();
+            discarded = last_slot;
+        }
+        if discarded > 0 {
+            self.order.discard_up_to(discarded);
         }
     }
 
-    /// Returns whether this node may keep the command of a slot, because a follower lacks it.
-    pub(super) fn may_keep(&self, slot: u64) -> bool {
-        self.lag_weight > 0 && self.follower_slots().iter().any(|last| *last < slot)
+    /// Returns whether the backlog may stay as it is, because it is small or for a follower whose
+    /// log ends at one of these slots. While the state outweighs it, a transfer costs more.
+    pub(super) fn may_keep(&self, slots: Range<u64>) -> bool {
+        let (weight, size) = (self.backlog.weight, self.state.machine.size());
+        self.lag_weight > 0
+            && (weight <= size / SPARE_DIVISOR && self.may_lead_others()
+                || weight <= size.max(self.lag_weight as u64) && self.has_follower_at(slots))
     }
 
-    /// Returns the last slots of the connected followers that can continue from the log, as far as
-    /// the order knows them.
-    fn follower_slots(&self) -> Vec<u64> {
+    /// Returns whether this node has read its log, and is not the only member.
+    fn may_lead_others(&self) -> bool {
+        self.has_state && self.order.configurations().is_none_or(|it| it.named.len() > 1)
+    }
+
+    /// Returns whether the log of a connected follower is known to end at one of these slots, and
+    /// can continue from that of this node.
+    fn has_follower_at(&self, slots: Range<u64>) -> bool {
         let others = self.connected.iter().filter(|node| *node != self.me);
-        let slots = others.map(|node| self.order.last_slot_of(node));
-        slots.filter(|slot| *slot > 0 && self.order.base_at(*slot).is_some()).collect()
-    }
-
-    /// Returns the limits of the backlog. While the state outweighs it, a transfer costs more.
-    fn allowance(&self) -> Allowance {
-        Allowance {
-            weight: self.state.machine.size().max(self.lag_weight as u64),
-            age: self.limits.retry_interval.saturating_mul(LAG_PERIODS),
-        }
+        others
+            .map(|node| self.order.last_slot_of(node))
+            .any(|last| last > 0 && slots.contains(&last) && self.order.base_at(last).is_some())
     }
 }

@@ -20,15 +20,19 @@ const FORWARD_WINDOW: usize = 6;
 
 /// The total weight of the applied commands that a replica keeps for nodes that lag behind; it may
 /// keep up to twice as much. 4 MiB are 14,000 puts of 256 bytes, and freeing them at once takes
-/// about a millisecond. With this limit or a higher one, a leader also keeps what a connected
-/// follower lacks. A node that lacks more receives the state instead.
+/// about a millisecond. With this limit or a higher one, it keeps more for a few seconds while
+/// writes are large. A node that lacks more receives the state instead.
 pub const KEPT_WEIGHT: usize = 4 << 20;
 
 /// The weight of the further commands that a leader keeps for followers, or the size of the state
 /// if that is more; see `laggards.rs`. It covers a pause of 2.5 s under writes of 100 MB/s.
 pub(super) const LAG_WEIGHT: usize = 256 << 20;
 
-/// The retry intervals for which a leader keeps commands for a follower. These 6 s are just
+/// Every member keeps further commands up to this share of the state's size. An eighth covers a lag
+/// of a second under writes of 100 MB/s, if the state takes 8 s to fetch at that rate.
+pub(super) const SPARE_DIVISOR: u64 = 8;
+
+/// The retry intervals for which a node keeps commands for a follower. These 6 s are just
 /// below the usual timeout of a request: a follower that lags by more can serve no client, so it
 /// skips ahead with the state.
 pub(super) const LAG_PERIODS: u32 = 3;

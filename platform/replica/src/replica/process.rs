@@ -148,9 +148,7 @@ where
             self.reply_to_reads(reads, out);
             self.execute_some(out); // Long reads need the timer.
         }
-        if !self.backlog.is_empty() {
-            self.trim_backlog(self.leadership.time(self.working_time(out.now())));
-        }
+        self.trim_backlog(out.now());
         if is_own_proposer { self.claim_time(out) } else { self.propose_due(out) }
     }
 

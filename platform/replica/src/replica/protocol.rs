@@ -97,14 +97,14 @@ where
         },
     ];
 
-    /// A replica that releases commands lets the order discard those that it released before. Only
-    /// a leader may keep them for a follower that lacks them.
+    /// A replica that releases commands lets the order discard those that it released before. It may
+    /// keep them only for followers that lag; see `laggards.rs`.
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
         let released = before.kept.from;
         let has_released = after.kept.from > released && released > 0 && !after.is_distrusting();
         if has_released
             && after.order.base_at(released - 1).is_some()
-            && !(before.may_keep(released) || after.may_keep(released))
+            && !(before.may_keep(0..released) || after.may_keep(0..released))
         {
             return Err(format!("The order of {} keeps commands before {released}.", after.me));
         }
@@ -126,7 +126,7 @@ where
             return Err(format!("{} has not replied to all requests.", replica.me));
         }
         for replica in replicas {
-            if !replica.backlog.is_empty() && !replica.may_keep(replica.kept.from) {
+            if !replica.backlog.is_empty() && !replica.may_keep(0..replica.kept.from) {
                 return Err(format!("{} keeps commands that no follower needs.", replica.me));
             }
         }

@@ -28,6 +28,9 @@ pub const LONG: u64 = 0;
 /// The command that weighs as much as its value: 1 MiB.
 pub const HEAVY: u64 = 1 << 20;
 
+/// The command after which the state has a size of 800 MiB.
+pub const GROW: u64 = 1 << 60;
+
 /// A machine that adds its commands up.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Sum(pub u64);
@@ -46,9 +49,9 @@ impl Machine for Sum {
         if *command == HEAVY { HEAVY as usize } else { 1 }
     }
 
-    /// Returns the weight of a few commands, which a leader keeps during a transfer.
+    /// Returns the weight of a few commands, which a leader keeps during a transfer, until it grows.
     fn size(&self) -> u64 {
-        4 * Self::weight(&1) as u64
+        if self.0 >= GROW { 800 << 20 } else { 4 * Self::weight(&1) as u64 }
     }
 
     fn add_part(&mut self, part: u64) {

@@ -2,6 +2,7 @@
 
 use model::NodeId;
 use model::order::Order;
+use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::zab::{self, Zab};
 use replica::ReplicatedCommand;
 
@@ -21,6 +22,10 @@ pub fn zab() -> Cluster<Zab<Ordered>> {
         setup.saves_commit = true;
         Zab::new(setup)
     })
+}
+
+pub fn multi_paxos() -> Cluster<MultiPaxos<Ordered>> {
+    Cluster::over(|_, me, founders| MultiPaxos::new(multi_paxos::Setup::new(me, founders.len())))
 }
 
 /// Founds a cluster of three, and returns it with one of its followers.

@@ -1,16 +1,11 @@
 //! A node that starts from an older copy of its disk stops, and no other node does.
 
 use model::{Event, NodeId};
-use protocols_order::multi_paxos::{self, MultiPaxos};
 use replica::{Operation, ReplicatedCommand};
 use served::{Exit, Input, Output};
 
-use crate::cluster::{Cluster, Disk, MessageOf, Ordered};
-use crate::orders::{Tested, raft, with_follower, zab};
-
-fn multi_paxos() -> Cluster<MultiPaxos<Ordered>> {
-    Cluster::over(|_, me, founders| MultiPaxos::new(multi_paxos::Setup::new(me, founders.len())))
-}
+use crate::cluster::{Cluster, Disk, MessageOf};
+use crate::orders::{Tested, multi_paxos, raft, with_follower, zab};
 
 /// Asks a node to add a number, which is also the id of the call.
 fn call<O: Tested>(cluster: &mut Cluster<O>, node: NodeId, id: u64) {

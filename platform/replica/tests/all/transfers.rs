@@ -6,8 +6,8 @@ use model::NodeId;
 use replica::{Record, ReplicatedCommand};
 use served::{Connection, Input};
 
-use crate::cluster::{Cluster, HEAVY};
-use crate::orders::{Tested, raft, with_follower, zab};
+use crate::cluster::{Cluster, GROW, HEAVY};
+use crate::orders::{Tested, multi_paxos, raft, with_follower, zab};
 
 fn first_parts<O: Tested>(cluster: &Cluster<O>, node: NodeId) -> usize {
     let is_first = |record: &&_| matches!(record, Record::State(part) if part.from.is_empty());
@@ -120,4 +120,34 @@ fn a_leader_keeps_nothing_for_a_follower_whose_connection_has_closed() {
     cluster.input(leader, Input::Connection(Connection::Connected(vec![third])));
     assert!(log_length(&cluster, leader) <= 8);
     assert!(needs_state(&mut cluster, follower));
+}
+
+fn catches_up_under_the_next_leader<O: Tested>(cluster: Cluster<O>) {
+    let mut cluster = cluster.found(5);
+    cluster.update(ReplicatedCommand::Machine(GROW));
+    let follower = NodeId((cluster.leader().0 + 1) % 5);
+    cluster.isolated = vec![follower];
+    write_mebibytes(&mut cluster, 80);
+    let leader = cluster.leader();
+    cluster.crash(leader);
+    assert!(!needs_state(&mut cluster, follower));
+}
+
+#[test]
+fn a_follower_of_a_large_state_catches_up_from_the_log_of_the_next_leader() {
+    catches_up_under_the_next_leader(raft());
+    catches_up_under_the_next_leader(zab());
+    catches_up_under_the_next_leader(multi_paxos());
+}
+
+#[test]
+fn members_keep_an_eighth_of_a_large_state_for_a_while_but_a_single_node_does_not() {
+    for (nodes, kept) in [(3, 100..=108), (1, 4..=8)] {
+        let mut cluster = raft().found(nodes);
+        cluster.update(ReplicatedCommand::Machine(GROW));
+        write_mebibytes(&mut cluster, 200);
+        assert!(NodeId::first(nodes).all(|node| kept.contains(&log_length(&cluster, node))));
+        pass(&mut cluster, Duration::from_secs(7));
+        assert!(NodeId::first(nodes).all(|node| log_length(&cluster, node) <= 8));
+    }
 }
