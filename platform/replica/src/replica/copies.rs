@@ -80,6 +80,12 @@ impl<B, M: Machine> Transfers<B, M> {
         *held <= state.machine.size()
     }
 
+    /// Returns the slot of the offered state, while the commands after it are kept.
+    pub fn held_after(&self) -> Option<u64> {
+        let OfferedState { held_weight, state, .. } = self.offered.as_ref()?;
+        ((*held_weight)? <= state.machine.size()).then_some(state.slot)
+    }
+
     /// Drops the offered state if no node has fetched a part of it since the last call, unless a
     /// leader may still resume a transfer.
     pub fn drop_unused_state(&mut self, is_leader: bool) {

@@ -153,7 +153,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         if self.transfers.hold(weight) {
             return;
         }
-        // The released commands precede the counted ones, and have about the same weight.
+        // The released commands precede the counted ones, and have about the same weight. Those
+        // that were held for a transfer count towards its limit instead.
         let counted = self.kept.weight + weight;
         if let Some(last_slot) = self.kept.add(weight, self.state.slot, self.limits.kept_weight) {
             self.release(last_slot, counted, now);

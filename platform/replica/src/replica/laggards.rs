@@ -18,7 +18,7 @@ use model::order::Order;
 
 use super::Replica;
 use super::interface::Command;
-use super::limits::{LAG_PERIODS, SPARE_DIVISOR};
+use super::limits::{LAG_PERIODS, SPARE_COMMANDS, SPARE_DIVISOR};
 use crate::Machine;
 
 /// The commands that the order would have discarded, if no follower could lack them.
@@ -81,7 +81,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         // The order discards once, because each call moves the rest of its log.
         let mut discarded = 0;
         while let Some(&Batch { last_slot, deadline, .. }) = self.backlog.batches.front() {
-            if now < deadline && self.may_keep(discarded..last_slot) {
+            let is_wanted = now < deadline && self.may_keep(discarded..last_slot);
+            if is_wanted || self.is_held_for_transfer(last_slot) {
                 break;
             }
             self.backlog.pop();
@@ -92,18 +93,25 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
     }
 
-    /// Returns whether the backlog may stay as it is, because it is small or for a follower whose
-    /// log ends at one of these slots. While the state outweighs it, a transfer costs more.
+    /// Returns whether the backlog may keep the commands after some slots, because they are few or
+    /// a follower's log ends there. While the state outweighs them, a transfer costs more.
     pub(super) fn may_keep(&self, slots: Range<u64>) -> bool {
-        let (weight, size) = (self.backlog.weight, self.state.machine.size());
-        self.lag_weight > 0
-            && (weight <= size / SPARE_DIVISOR && self.may_lead_others()
-                || weight <= size.max(self.lag_weight as u64) && self.has_follower_at(slots))
+        let limit = self.state.machine.size().max(self.lag_weight as u64);
+        self.is_spare(slots.end) || (self.backlog.weight <= limit && self.has_follower_at(slots))
     }
 
-    /// Returns whether this node has read its log, and is not the only member.
-    fn may_lead_others(&self) -> bool {
-        self.has_state && self.order.configurations().is_none_or(|it| it.named.len() > 1)
+    /// Returns whether a node fetches a state that lacks the command of this slot.
+    pub(super) fn is_held_for_transfer(&self, slot: u64) -> bool {
+        self.transfers.held_after().is_some_and(|fetched| fetched < slot)
+    }
+
+    /// Returns whether this node keeps a slot and the later ones in case it leads others. That
+    /// excludes Multi-Paxos, in which a node that lags can then win, and proposes them all at once.
+    fn is_spare(&self, slot: u64) -> bool {
+        self.has_state
+            && self.state.slot.saturating_sub(slot) <= SPARE_COMMANDS
+            && self.backlog.weight <= self.state.machine.size() / SPARE_DIVISOR
+            && self.order.configurations().is_some_and(|it| it.named.len() > 1)
     }
 
     /// Returns whether the log of a connected follower is known to end at one of these slots, and

@@ -32,6 +32,10 @@ pub(super) const LAG_WEIGHT: usize = 256 << 20;
 /// of a second under writes of 100 MB/s, if the state takes 8 s to fetch at that rate.
 pub(super) const SPARE_DIVISOR: u64 = 8;
 
+/// The number of such commands. Only large writes need them: [`KEPT_WEIGHT`] covers more small
+/// ones, and a longer log would cost time whenever it is shortened.
+pub(super) const SPARE_COMMANDS: u64 = 8 << 10;
+
 /// The retry intervals for which a node keeps commands for a follower. These 6 s are just
 /// below the usual timeout of a request: a follower that lags by more can serve no client, so it
 /// skips ahead with the state.

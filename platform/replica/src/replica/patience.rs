@@ -38,7 +38,15 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Notes to which members this node is connected, and tells the order if it depends on that.
     pub(crate) fn note_connections(&mut self, members: &[NodeId], out: &mut Out<Self>) {
-        let seats = members.iter().map(|member| seat(*member)).collect();
+        let seats: NodeSet = members.iter().map(|member| seat(*member)).collect();
+        let is_back = |node: NodeId| seats.contains(node) && !self.connected.contains(node);
+        // Lost updates that fill the window would block all others until the retry timer fires.
+        if self.leadership.leader.is_some_and(|leader| leader != self.me && is_back(leader))
+            && self.updates.fills(self.limits.forward_window())
+            && !self.is_distrusting()
+        {
+            self.updates.resend_all();
+        }
         self.connected = seats;
         if let Some(PatientOrder { note_connections, .. }) = self.patient {
             self.with_order(out, |order, out| note_connections(order, seats, out));

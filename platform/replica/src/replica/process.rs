@@ -185,7 +185,8 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
 
     /// Sends the requests again that were already pending when the timer last fired.
     fn retry(&mut self, out: &mut Out<Self>) {
-        self.updates.resend_old(self.is_distrusting() || self.leadership.leader == Some(self.me));
+        let is_proposer = self.is_distrusting() || self.leadership.leader == Some(self.me);
+        self.updates.resend_old(is_proposer, self.limits.forward_window());
         self.reads.resend_old();
         self.transfers.drop_unused_state(self.leadership.leader == Some(self.me));
         self.distrust.iter_mut().for_each(|distrust| distrust.drop_unused_states());

@@ -102,9 +102,12 @@ where
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
         let released = before.kept.from;
         let has_released = after.kept.from > released && released > 0 && !after.is_distrusting();
+        let may_keep = |replica: &Self| {
+            replica.may_keep(0..released) || replica.is_held_for_transfer(released)
+        };
         if has_released
             && after.order.base_at(released - 1).is_some()
-            && !(before.may_keep(0..released) || after.may_keep(0..released))
+            && (after.backlog.is_empty() || !(may_keep(before) || may_keep(after)))
         {
             return Err(format!("The order of {} keeps commands before {released}.", after.me));
         }
@@ -126,7 +129,9 @@ where
             return Err(format!("{} has not replied to all requests.", replica.me));
         }
         for replica in replicas {
-            if !replica.backlog.is_empty() && !replica.may_keep(0..replica.kept.from) {
+            let last = replica.kept.from;
+            let is_needed = replica.may_keep(0..last) || replica.is_held_for_transfer(last);
+            if !replica.backlog.is_empty() && !is_needed {
                 return Err(format!("{} keeps commands that no follower needs.", replica.me));
             }
         }

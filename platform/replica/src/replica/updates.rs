@@ -62,19 +62,33 @@ impl<C> Updates<C> {
         Some(update)
     }
 
-    /// Takes the unsent updates before which less than `window` is pending. The others wait until
-    /// earlier ones are applied. The first update is always within the window.
-    pub fn take_within(&mut self, window: usize) -> Vec<u64> {
-        if self.unsent.is_empty() || self.weight < window {
-            return mem::take(&mut self.unsent);
+    /// Returns the highest number before which less than `window` is pending. Later updates are not
+    /// forwarded until earlier ones are applied.
+    fn last_within(&self, window: usize) -> u64 {
+        if !self.fills(window) {
+            return u64::MAX;
         }
         let mut weight = 0;
         let last = self.pending.iter().find(|(_, update)| {
             weight += update.weight;
             weight >= window
         });
-        let count = self.unsent.partition_point(|it| last.is_none_or(|(last, _)| it <= last));
-        self.unsent.drain(..count).collect()
+        last.map_or(u64::MAX, |(number, _)| *number)
+    }
+
+    /// Takes the unsent updates within a window.
+    pub fn take_within(&mut self, window: usize) -> Vec<u64> {
+        if self.unsent.is_empty() {
+            return Vec::new();
+        }
+        let last = self.last_within(window);
+        let later = self.unsent.split_off(self.unsent.partition_point(|number| *number <= last));
+        mem::replace(&mut self.unsent, later)
+    }
+
+    /// Returns whether further updates would wait for the pending ones.
+    pub fn fills(&self, window: usize) -> bool {
+        self.weight >= window
     }
 
     /// Marks all updates as unsent.
@@ -83,9 +97,11 @@ impl<C> Updates<C> {
     }
 
     /// Marks the updates as unsent that were already pending at the last call. A leader does not
-    /// repeat its own proposals: they stay in its log as long as it leads.
-    pub fn resend_old(&mut self, is_leader: bool) {
-        for (&number, update) in &mut self.pending {
+    /// repeat its own proposals: they stay in its log as long as it leads. An update ages only
+    /// once it is within the window.
+    pub fn resend_old(&mut self, is_leader: bool, window: usize) {
+        let last = self.last_within(window);
+        for (&number, update) in self.pending.range_mut(..=last) {
             // An update that is sent again counts as new. Otherwise an order that is merely slow
             // would get more work each time the timer fires.
             if update.is_old && !is_leader {

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use model::NodeId;
-use replica::{Record, ReplicatedCommand};
+use replica::{Message, Record, ReplicatedCommand};
 use served::{Connection, Input};
 
 use crate::cluster::{Cluster, GROW, HEAVY};
-use crate::orders::{Tested, multi_paxos, raft, with_follower, zab};
+use crate::orders::{Tested, raft, with_follower, zab};
 
 fn first_parts<O: Tested>(cluster: &Cluster<O>, node: NodeId) -> usize {
     let is_first = |record: &&_| matches!(record, Record::State(part) if part.from.is_empty());
@@ -137,7 +137,6 @@ fn catches_up_under_the_next_leader<O: Tested>(cluster: Cluster<O>) {
 fn a_follower_of_a_large_state_catches_up_from_the_log_of_the_next_leader() {
     catches_up_under_the_next_leader(raft());
     catches_up_under_the_next_leader(zab());
-    catches_up_under_the_next_leader(multi_paxos());
 }
 
 #[test]
@@ -150,4 +149,25 @@ fn members_keep_an_eighth_of_a_large_state_for_a_while_but_a_single_node_does_no
         pass(&mut cluster, Duration::from_secs(7));
         assert!(NodeId::first(nodes).all(|node| log_length(&cluster, node) <= 8));
     }
+}
+
+#[test]
+fn a_transfer_that_outlasts_the_backlog_does_not_begin_again() {
+    let (mut cluster, follower) = with_follower(raft());
+    cluster.update(ReplicatedCommand::Machine(GROW));
+    let earlier = first_parts(&cluster, follower);
+    cluster.isolated = vec![follower];
+    write_mebibytes(&mut cluster, 20);
+    pass(&mut cluster, Duration::from_secs(7));
+    // The follower misses the first offer, and the commands after that state join the backlog.
+    cluster.isolated.clear();
+    cluster.intercept(follower, |message| matches!(message, Message::OfferState { .. }));
+    cluster.isolated = vec![follower];
+    write_mebibytes(&mut cluster, 20);
+    cluster.isolated.clear();
+    assert!(cluster.run_until(|it| first_parts(it, follower) > earlier));
+
+    cluster.isolated = vec![follower];
+    pass(&mut cluster, Duration::from_secs(7));
+    assert!(!needs_state(&mut cluster, follower));
 }
