@@ -5,8 +5,8 @@
 //! take longer than its clients wait, and their pending updates would have no known result. So for
 //! a few seconds a node keeps more, in two cases:
 //! - A leader keeps what a connected follower lacks. A node that is down has no clients.
-//! - Every member keeps a share of the state's size. It may be the next leader, but does not know
-//!   what the others lack. A larger state takes longer to fetch, and so is worth more memory.
+//! - A member of Raft or Zab keeps a share of the state's size. It may be the next leader, but does
+//!   not know what the others lack. A larger state takes longer to fetch, and so is worth more.
 //!
 //! A higher limit for all nodes would do the same, but would cost that memory all the time.
 
@@ -36,7 +36,7 @@ pub(super) struct Backlog {
 struct Batch {
     last_slot: u64,
     weight: u64,
-    /// The time at which the batch is discarded in any case.
+    /// The time at which the batch is discarded, unless a transfer needs it.
     deadline: Moment,
 }
 

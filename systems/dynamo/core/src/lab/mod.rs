@@ -216,6 +216,8 @@ parameters! {
         amendable_bytes: usize = 120 => [0, 100_000],
         /// The most faults of a run's plan. With few, the members are healthy enough for bundles.
         max_faults: u64 = Scale::default().max_faults,
+        /// The size of the writes that an origin may have in progress. Further ones wait.
+        window_bytes: usize = Settings::default().window_bytes => [1, 40],
     }
 }
 
@@ -261,6 +263,7 @@ impl Exhibit for Machine {
             jitter,
             page_bytes,
             part_bytes: lab.own.part_bytes,
+            window_bytes: lab.own.window_bytes,
             batch,
             max_bytes,
             memory_bytes: lab.own.memory_bytes.saturating_mul([1, 2, 16][me.index() % 3]),
@@ -296,6 +299,7 @@ impl Exhibit for Machine {
             ("part_bytes", lab.own.part_bytes),
             ("page_bytes", lab.own.page_bytes),
             ("frame_bytes", lab.own.frame_bytes),
+            ("window_bytes", lab.own.window_bytes),
         ];
         match limits.into_iter().find(|(_, value)| *value == 0) {
             Some((name, _)) => Err(format!("{name} takes a number above 0")),

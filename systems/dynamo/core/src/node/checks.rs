@@ -123,7 +123,8 @@ impl Node {
             if let Some(key) = node.store.staged_keys().next() {
                 return Err(format!("{me} still transfers {key}."));
             }
-            if !node.unfinished.is_empty() || !node.repeatable.is_empty() {
+            if !node.unfinished.is_empty() || !node.repeatable.is_empty() || !node.pacing.is_idle()
+            {
                 return Err(format!("{me} still keeps the place of a write."));
             }
             for (partition, replica) in node.store.replicas() {

@@ -23,7 +23,7 @@
 //!
 //! Nodes then order a client's writes by time. An abandoned write can overtake a later one if:
 //!
-//! - it is delayed on the way to its coordinator.
+//! - it is delayed on the way to its coordinator, or behind a burst of large writes.
 //! - it, or a later write of its key, lacks a majority of the primaries.
 //! - a clock jumps between two heartbeats.
 //! - it is an `LSET` of a popped element.

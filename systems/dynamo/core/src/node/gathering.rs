@@ -81,14 +81,14 @@ impl Node {
     /// Begins the request of a client, now or with the other calls that have arrived.
     pub(super) fn gather(&mut self, call: u64, request: Box<Request>, out: &mut Out<Self>) {
         if !self.settings.shares_requests {
-            return self.submit(call, Arc::from(request), out);
+            return self.pace_call(call, Arc::from(request), out);
         }
         let refused = self.gathering.add(call, request).err();
         if refused.is_some() || self.gathering.bytes >= MAX_BYTES {
             self.submit_gathered(out);
         }
         if let Some(request) = refused {
-            self.submit(call, Arc::from(request), out);
+            self.pace_call(call, Arc::from(request), out);
         }
     }
 
@@ -111,12 +111,13 @@ impl Node {
                 self.gathering.followers.insert(call, followers);
             }
             request.action = Action::Commands(series.into_commands());
-            self.submit(call, Arc::from(request), out);
+            self.pace_call(call, Arc::from(request), out);
         }
     }
 
     /// Replies to a call, and to those that have shared its request.
     pub(super) fn reply(&mut self, call: u64, reply: Reply, out: &mut Out<Self>) {
+        self.pacing.end(call);
         let Some(followers) = self.gathering.followers.remove(&call) else {
             return out.indicate(Output::Reply { id: call, reply });
         };

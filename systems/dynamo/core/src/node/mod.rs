@@ -52,6 +52,7 @@ mod message;
 mod operation;
 mod origin;
 mod outage;
+mod pacing;
 mod pages;
 mod process;
 mod publishing;
@@ -139,6 +140,8 @@ pub struct Settings {
     pub page_bytes: usize,
     /// The size above which a key is large. It then travels in parts of up to twice this size.
     pub part_bytes: usize,
+    /// The size of the large writes of its clients that may be in progress. Further ones wait.
+    pub window_bytes: usize,
     /// The most fences of one request, writes of one bundle, and keys that a tick cleans up. A
     /// fence has about 8 KiB at most, so 1,024 fit into a message.
     pub batch: usize,
@@ -174,6 +177,8 @@ impl Default for Settings {
             eviction: Policy::NoEviction,
             page_bytes: 256 << 10,
             part_bytes: 1 << 20,
+            // A connection queues 8 MiB, and also carries the writes that other origins forward.
+            window_bytes: 4 << 20,
             batch: 1_024,
             engine: None,
             shares_requests: false,
@@ -233,6 +238,7 @@ pub struct Node {
     gathering: gathering::Gathering,
     bundles: bundles::Bundles,
     stops: stopping::Stops,
+    pacing: pacing::Pacing,
     /// Whether its driver finds its disk slow.
     is_disk_slow: bool,
     pace: slowness::Pace,
@@ -284,6 +290,7 @@ impl Node {
             gathering: gathering::Gathering::default(),
             bundles: bundles::Bundles::default(),
             stops: stopping::Stops::default(),
+            pacing: pacing::Pacing::default(),
             is_disk_slow: false,
             pace: slowness::Pace::Usual,
             grace: grace::GracePeriods::default(),

@@ -93,6 +93,7 @@ impl Node {
     pub(super) fn forget(&mut self, before: u64) {
         self.grace.forget(before);
         self.stops.forget(before);
+        self.pacing.forget(before);
         let old = self.attempts.iter().filter(|(_, it)| it.call.is_some_and(|call| call < before));
         for tag in Vec::from_iter(old.map(|(tag, _)| *tag)) {
             let Some(mut attempt) = self.attempts.remove(&tag) else { continue };

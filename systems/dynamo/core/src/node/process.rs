@@ -73,6 +73,7 @@ impl Process for Node {
             Input::Transfer(_) => {}
             Input::Stop => self.begin_stop(out),
         }
+        self.advance_window(out);
         self.advance_stops(out);
         self.evict(out);
     }
@@ -83,6 +84,7 @@ impl Process for Node {
         if let Some(message) = self.pass_doubt(from, message) {
             self.take_message(from, message, out);
         }
+        self.advance_window(out);
         self.advance_stops(out);
         self.evict(out);
     }
@@ -120,6 +122,7 @@ impl Process for Node {
                 self.with_relay(out, Relay::tick);
                 self.has_caught_up = self.is_caught_up();
                 self.ask_for_releases(out);
+                self.advance_window(out);
                 self.advance_stops(out);
             }
         }

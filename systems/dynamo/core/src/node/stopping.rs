@@ -71,6 +71,7 @@ impl Node {
     pub(super) fn begin_stop(&mut self, out: &mut Out<Self>) {
         let deadline = self.ticks + STOP_TICKS;
         self.stops.own.get_or_insert(Stop { deadline, released_by: BTreeSet::new() });
+        self.refuse_waiting_writes(out);
         self.ask_for_releases(out);
     }
 

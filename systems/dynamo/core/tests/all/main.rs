@@ -5,6 +5,7 @@ mod amendments;
 mod audit;
 mod backlogs;
 mod bundles;
+mod bursts;
 mod channels;
 mod clocks;
 mod cluster;

@@ -254,6 +254,7 @@ impl Node {
                 && consistency.quorum != Quorum::Linearizable
                 && self.quorums(*consistency).1 == COPIES;
             let follows_write = self.unfinished.has(key)
+                || self.pacing.delays(key.place())
                 || self.grace.refuses(request)
                 || self.fences.batch(key, 0, *consistency).is_some();
             if !fits
