@@ -15,7 +15,7 @@ pub const MAX_OPEN_BATCHES: usize = 64;
 pub const FORWARD_WEIGHT: usize = 1 << 20;
 
 /// The number of full messages that a follower forwards before the first is applied. They add up
-/// to less than the 8 MiB that a server queues for a peer, so none is sent only to be dropped there.
+/// to less than the 8 MiB that a server queues for a peer, so none is dropped there.
 const FORWARD_WINDOW: usize = 6;
 
 /// The total weight of the applied commands that a replica keeps for nodes that lag behind; it may

@@ -97,8 +97,8 @@ where
         },
     ];
 
-    /// A replica that releases commands lets the order discard those that it released before. It may
-    /// keep them only for followers that lag; see `laggards.rs`.
+    /// A replica that releases commands lets the order discard those that it released before. It
+    /// may keep them only for followers that lag; see `laggards.rs`.
     fn check_step(before: &Self, after: &Self) -> Result<(), String> {
         let released = before.kept.from;
         let has_released = after.kept.from > released && released > 0 && !after.is_distrusting();

@@ -49,7 +49,8 @@ impl Machine for Sum {
         if *command == HEAVY { HEAVY as usize } else { 1 }
     }
 
-    /// Returns the weight of a few commands, which a leader keeps during a transfer, until it grows.
+    /// Returns the weight of a few commands, which a leader keeps during a transfer. See
+    /// also [`GROW`].
     fn size(&self) -> u64 {
         if self.0 >= GROW { 800 << 20 } else { 4 * Self::weight(&1) as u64 }
     }

@@ -22,9 +22,9 @@ fn send_burst(cluster: &mut Cluster, value: &str) -> Vec<u64> {
 #[test]
 fn a_burst_waits_its_turn_while_reads_and_small_writes_of_other_keys_pass() {
     let (mut cluster, value) = cluster();
-    cluster.delay = |message| {
-        matches!(message, Message::Update { update, .. } if update.key.name.len() > 1)
-            .then_some(200)
+    cluster.delay = |message| match message {
+        Message::Update { update, .. } if update.key.name.starts_with(b"k") => Some(200),
+        _ => Some(1),
     };
     cluster.sent.clear();
     let burst = send_burst(&mut cluster, &value);
@@ -46,7 +46,8 @@ fn a_burst_waits_its_turn_while_reads_and_small_writes_of_other_keys_pass() {
 #[test]
 fn a_write_begins_after_two_seconds_even_without_room() {
     let (mut cluster, value) = cluster();
-    cluster.delay = |message| matches!(message, Message::Update { .. }).then_some(3000);
+    cluster.delay =
+        |message| Some(if matches!(message, Message::Update { .. }) { 3000 } else { 1 });
     send_burst(&mut cluster, &value);
     let has_begun = |cluster: &Cluster| {
         let is_last =
