@@ -77,9 +77,6 @@ parameters! {
         refusals: bool = true => [false],
         /// How many members the operator replaces in a row; with 0, it draws its tasks.
         replacements: u64 = 0,
-        /// The further weight that a leader keeps for a follower that lags, or the size of the
-        /// state if that is more. With 0, it keeps none.
-        lag_weight: usize = 0 => [1, 5_000],
     }
 }
 
@@ -151,15 +148,8 @@ impl<A: Application> Exhibit for Server<A> {
         let flags = Flags { mode, contacts: NodeSet::EMPTY, rejoins: false, is_away: false };
         let refuses_removed = lab.own.refusals;
         let voter_limit = A::MAX_VOTERS.map(|voters| VoterLimit { voters, patience: 0 });
-        let setup = Setup {
-            address,
-            is_numbered,
-            refuses_removed,
-            kept_weight,
-            lag_weight: lab.own.lag_weight,
-            voter_limit,
-            mutant,
-        };
+        let setup =
+            Setup { address, is_numbered, refuses_removed, kept_weight, voter_limit, mutant };
         Server::new(setup, (address.0 < founders).then_some(flags))
     }
 

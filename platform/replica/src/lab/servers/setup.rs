@@ -9,6 +9,9 @@ use super::mutant::MutantIndex;
 use crate::joiner::Place;
 use crate::{JoinerMutant, Limits, Membership, Replica, VoterLimit, seat};
 
+/// The further weight that some servers keep for followers that lag: ten times the usual log.
+const LAG_WEIGHT: usize = 5_000;
+
 /// The part of a server that no restart and no wipe changes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Setup {
@@ -19,8 +22,6 @@ pub(super) struct Setup {
     pub refuses_removed: bool,
     /// See [`Limits::kept_weight`].
     pub kept_weight: usize,
-    /// The further weight that a leader keeps for followers that lag.
-    pub lag_weight: usize,
     pub voter_limit: Option<VoterLimit>,
     pub mutant: Option<MutantIndex>,
 }
@@ -28,6 +29,12 @@ pub(super) struct Setup {
 impl Setup {
     pub fn joiner_mutant(&self) -> JoinerMutant {
         self.mutant.and_then(MutantIndex::of_joiner).unwrap_or(JoinerMutant::None)
+    }
+
+    /// Returns the limit of its backlog. With the shortest log, every second server has one, so
+    /// that a run has both backlogs and transfers.
+    fn lag_weight(&self) -> usize {
+        if self.kept_weight == 1 && self.address.0 % 2 == 1 { LAG_WEIGHT } else { 0 }
     }
 
     /// Creates the member with this place, before it recovers.
@@ -48,7 +55,7 @@ impl Setup {
         let limits = Limits { kept_weight: self.kept_weight, ..Limits::default() };
         let replica =
             Replica::with_limits(me, founders, A::order(me, founders), Default::default(), limits);
-        Membership::new(setup, replica.with_lag_weight(self.lag_weight))
+        Membership::new(setup, replica.with_lag_weight(self.lag_weight()))
             .with_voter_limit(self.voter_limit)
             .with_mutant(self.mutant.and_then(MutantIndex::of_membership))
     }
