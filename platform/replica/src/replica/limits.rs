@@ -28,8 +28,8 @@ pub const KEPT_WEIGHT: usize = 4 << 20;
 /// if that is more; see `laggards.rs`. It covers a pause of 2.5 s under writes of 100 MB/s.
 pub(super) const LAG_WEIGHT: usize = 256 << 20;
 
-/// Every member keeps further commands up to this share of the state's size. An eighth covers a lag
-/// of a second under writes of 100 MB/s, if the state takes 8 s to fetch at that rate.
+/// A member of Raft or Zab keeps further commands up to this share of the state's size. With a
+/// state of 800 MB, an eighth covers a lag of one second under writes of 100 MB/s.
 pub(super) const SPARE_DIVISOR: u64 = 8;
 
 /// The number of such commands. Only large writes need them: [`KEPT_WEIGHT`] covers more small

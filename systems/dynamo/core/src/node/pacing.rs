@@ -1,4 +1,4 @@
-//! An origin has only a few MiB of large writes in progress, and further ones wait their turn.
+//! An origin limits the large writes that it has in progress, and further ones wait their turn.
 //!
 //! Without that *window*, a burst overflows the queues of its connections. The writes then take
 //! seconds, are repeated meanwhile, and some end with an unknown outcome.
@@ -18,7 +18,7 @@ use super::Node;
 use super::interface::Reply;
 use crate::request::{Failure, Request};
 
-/// The size from which a write is large. Scripts and the shared increments of a key are smaller.
+/// The size from which a write is large. Most scripts and shared increments are smaller.
 const LARGE_BYTES: usize = 16 << 10;
 
 /// The writes that the window takes at least, so that one slow write does not stop all others.
@@ -95,7 +95,8 @@ impl Pacing {
 }
 
 impl Node {
-    /// Begins the request of a client, unless it is a write that must wait.
+    /// Begins the request of a client, unless it is a write that must wait. The deletion of a
+    /// rename never waits, because the writes in the window may be waiting for it.
     pub(super) fn pace_call(&mut self, call: u64, request: Arc<Request>, out: &mut Out<Self>) {
         let is_busy = !self.pacing.waiting.is_empty() || self.is_window_full();
         if is_busy
