@@ -50,10 +50,9 @@ pub fn artifacts(cargo: &mut Command) -> Result<Vec<Value>> {
     Ok(messages.filter(|message| message["reason"] == "compiler-artifact").collect())
 }
 
-/// Lints all code, with warnings as errors. Returns the artifacts.
-pub fn clippy() -> Result<Vec<Value>> {
-    let mut clippy = cargo("clippy --workspace --all-targets --all-features --quiet");
-    artifacts(clippy.args([AS_JSON, "--", "-D", "warnings"]))
+/// Lints all code, with warnings as errors.
+pub fn clippy() -> Result<()> {
+    cargo("clippy --workspace --all-targets --all-features --quiet -- -D warnings").run()
 }
 
 /// Returns Cargo's build directory.

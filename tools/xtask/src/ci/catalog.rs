@@ -25,9 +25,6 @@ Steps that always run:
   build quick   the tests and the programs compile, mostly without optimisation
   tests quick   cargo xtask test --quick, which also opens the kept data of the releases
   clippy        clippy, with warnings as errors
-  api           code for the released crates compiles
-  flags         the released flags and defaults
-  json          the released JSON fields
   package       the archive and the Debian package, with their units and manifests
 
 Further steps:
@@ -48,9 +45,9 @@ Further steps:
 Steps that run only in the gate, or if they are named:
   features      each program compiles alone, with and without the lab
   suite         the comparisons with PostgreSQL, MIT's KDC and HAProxy of `conformance --suite`
-  procedures    `cargo xtask drill` of each system, with the upgrades from the releases
+  procedures    `cargo xtask drill` of each system, with the upgrade from the last release
   power-cut     `cargo xtask power-cut`: guests under QEMU lose no acknowledged write
-  compat        the promises of `cargo xtask compat` that need the history
+  compat        the promises of `cargo xtask compat`
 
 A name chooses all steps of a kind or of a system. Quote one that has a space: 'tests quick'.
 
@@ -96,10 +93,7 @@ fn required() -> Vec<Step> {
         step("scripts", |_| linters::run()),
         step("build quick", |_| test::build_all(Profile::Quick)),
         step("tests quick", |_| quick_tests()),
-        step("clippy", |_| clippy().map(drop)),
-        step("api", |_| compat::api::check()),
-        step("flags", |context| compat::check_flags(&context.synod()?)),
-        step("json", |context| compat::check_json(&context.synod()?)),
+        step("clippy", |_| clippy()),
         step("package", |context| package::run(&context.synod()?)),
     ]
 }

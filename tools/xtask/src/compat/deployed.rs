@@ -1,4 +1,4 @@
-//! Starts today's programs by the units, manifests and settings that a release has shipped.
+//! Starts today's programs by the units, manifests and settings that the last release has shipped.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -6,22 +6,16 @@ use std::path::{Path, absolute};
 
 use anyhow::Result;
 
-use super::release::Release;
+use super::release;
 use crate::deployment::{self, Form};
-use crate::workspace::{folder_of, root};
-
-/// The files with which the check prepares its site, if the release lacks them.
-const PREPARATIONS: [&str; 2] = ["store-certificates.sh", "single-node.toml"];
+use crate::workspace::folder_of;
 
 /// Lays the release's `deploy` out as a package around `synod`, and sends each system a request.
-pub fn check(release: &Release, synod: &Path) -> Result<()> {
+pub fn check(synod: &Path) -> Result<()> {
     let prefix = tempfile::tempdir()?;
     let deploy = prefix.path().join("share/doc/synod/deploy");
     fs::create_dir_all(&deploy)?;
-    for name in PREPARATIONS {
-        fs::copy(root().join("deploy").join(name), deploy.join(name))?;
-    }
-    for entry in fs::read_dir(release.sources()?.join("deploy"))? {
+    for entry in fs::read_dir(release::sources()?.join("deploy"))? {
         let entry = entry?;
         if entry.file_type()?.is_file() {
             fs::copy(entry.path(), deploy.join(entry.file_name()))?;
@@ -30,7 +24,7 @@ pub fn check(release: &Release, synod: &Path) -> Result<()> {
     fs::create_dir_all(prefix.path().join("lib/systemd"))?;
     symlink(deploy, prefix.path().join("lib/systemd/system"))?;
     symlink(absolute(folder_of(synod))?, prefix.path().join("bin"))?;
-    println!("The units and manifests of {}:", release.commit);
+    println!("The units and manifests of {}:", release::COMMIT);
     deployment::run_released(Form::Units, prefix.path())?;
     deployment::run_released(Form::Manifests, prefix.path())
 }

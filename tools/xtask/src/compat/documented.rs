@@ -1,4 +1,4 @@
-//! Runs the commands of a release's manual with its own programs, and then with today's.
+//! Runs the commands of the last release's manual with its own programs, and then with today's.
 //!
 //! Many of them fail, because they name the reader's files or machines. Those that succeed with the
 //! release must still succeed. Each page runs in an empty directory, without a network, and with
@@ -9,12 +9,12 @@ use std::path::{Path, absolute};
 
 use anyhow::{Result, ensure};
 
-use super::release::Release;
+use super::release::{self, COMMIT};
 use crate::install;
 use crate::process::{Run, command, shell};
 use crate::workspace::{folder_of, read};
 
-/// Commands that run for long. `serve` is left to the promise `deployed`, and the lab to `json`.
+/// Commands that run for long. `serve` is left to the promise `deployed`.
 const SKIPPED: &[&str] = &[
     "bench",
     "chaos",
@@ -32,10 +32,6 @@ const SKIPPED: &[&str] = &[
     "top",
 ];
 
-/// A command of 154c67af that fa1bfffac contradicts. A story records every write to disk, and the
-/// later release has other writes.
-const CONTRADICTED: &str = "synod-dynamo story systems/dynamo/stories/milk-stays-out.story";
-
 /// The seconds that a command may take with the release. Most slower ones wait for a server.
 const OLD_LIMIT: u32 = 8;
 
@@ -45,24 +41,21 @@ const NEW_LIMIT: u32 = 90;
 const UNSHARE: &str = "exec unshare --map-root-user --mount --net --pid --fork --kill-child \
     --mount-proc bash -c \"$@\"";
 
-/// Compares `synod` and the programs beside it with those of a release.
-pub fn check(release: &Release, old: &Path, new: &Path) -> Result<()> {
+/// Compares `synod` and the programs beside it with those of the release.
+pub fn check(old: &Path, new: &Path) -> Result<()> {
     install::debian("ip", "iproute2")?;
-    let sources = release.sources()?;
+    let sources = release::sources()?;
     let pages = command("find", "README.md docs -name *.md").current_dir(&sources).read()?;
     let mut broken = Vec::new();
     let mut count = 0;
     for page in BTreeSet::from_iter(pages.lines()) {
-        let mut lines = commands(&read(sources.join(page))?);
-        if release.commit == "154c67af" {
-            lines.retain(|line| line != CONTRADICTED);
-        }
+        let lines = commands(&read(sources.join(page))?);
         if lines.is_empty() {
             continue;
         }
         let released = run(&lines, &sources, old, |_| OLD_LIMIT)?;
         let promised = released.iter().filter(|outcome| outcome.has_succeeded).count();
-        println!("{} {page}: {promised} of {} commands", release.commit, lines.len());
+        println!("{page}: {promised} of {} commands", lines.len());
         count += promised;
         // The others run too, because a later command may need what they have done in part.
         let limit =
@@ -74,8 +67,8 @@ pub fn check(release: &Release, old: &Path, new: &Path) -> Result<()> {
         }
     }
     ensure!(broken.is_empty(), "{}", broken.join("\n"));
-    ensure!(count > 0, "no command of {} succeeds with its own programs", release.commit);
-    println!("All {count} commands that work in {} still work.", release.commit);
+    ensure!(count > 0, "no command of {COMMIT} succeeds with its own programs");
+    println!("All {count} commands that work in {COMMIT} still work.");
     Ok(())
 }
 

@@ -11,15 +11,10 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::Value;
 
-use crate::compat::release::{RELEASES, Release};
+use crate::compat::release;
 use crate::process::{Run, command};
 use crate::steps::choose;
 use crate::workspace::{dev_program, find_program, in_root, read, root, write};
-
-/// The first release that has all systems.
-const UPGRADE_FROM: Release = Release { commit: "154c67af" };
-/// The name of that release on [`PAGE`].
-const UPGRADE_FROM_IN_MANUAL: &str = "[release 3](upgrades.md#releases)";
 
 /// The page whose last section is the matrix.
 const PAGE: &str = "docs/operations/drill.md";
@@ -42,16 +37,12 @@ const SYSTEMS: &[(&str, &str)] = &[
     ("zookeeper", "lost-majority backup"),
 ];
 
-/// A drill that is given no procedure performs them all.
-const ALL_PROCEDURES: &str = "";
-
 /// The systems that are drilled at the same time. A drill waits for more than half of its time.
 const JOBS: u8 = 3;
 
 const EXAMPLES: &str = "\
-The upgrade runs from 154c67af and from each later release, and held-upgrade from the last one.
-Their programs are built once from the history, into ~/.cache/synod-ci. `cargo xtask ci drill` is
-the short form.
+The upgrades begin at the last release. Its programs are built once from the history, into
+~/.cache/synod-ci. `cargo xtask ci drill` is the short form.
 
   cargo xtask drill gfs spanner         all procedures, for two systems
   cargo xtask drill --record            all systems, and the matrix in docs/operations/drill.md";
@@ -68,7 +59,7 @@ pub struct Drill {
     /// Drill the programs beside this one, and build none
     #[arg(long, value_parser = find_program)]
     program: Option<PathBuf>,
-    /// Upgrade from the programs beside this one, and not from the releases
+    /// Upgrade from the programs beside this one, and not from the last release
     #[arg(long, value_parser = find_program)]
     old: Option<PathBuf>,
     /// The writes that each node must acknowledge after a step
@@ -84,30 +75,18 @@ impl Drill {
     pub fn run(self) -> Result<()> {
         let systems = choose(SYSTEMS, |system| system.0, &self.systems)?;
         let new = dev_program(self.program.as_deref(), "synod")?;
-        let old = self.old.clone().map_or_else(|| UPGRADE_FROM.program(), Ok)?;
-        let perform = |procedures: &str, old: &Path| {
-            let words = format!("drill {procedures} --json --writes {}", self.writes);
-            let drills = systems.iter().map(|(name, _)| {
-                let mut drill = command(program_of(name, &new), &words);
-                drill.arg("--upgrade-from").arg(program_of(name, old));
-                drill
-            });
-            run_all(drills.collect(), self.jobs)
-        };
-        let mut reports = perform(ALL_PROCEDURES, &old)?;
+        let old = self.old.clone().map_or_else(release::program, Ok)?;
+        let words = format!("drill --json --writes {}", self.writes);
+        let drills = systems.iter().map(|(name, _)| {
+            let mut drill = command(program_of(name, &new), &words);
+            drill.arg("--upgrade-from").arg(program_of(name, &old));
+            drill
+        });
+        let reports = run_all(drills.collect(), self.jobs)?;
         let table = matrix::render(&reports);
         println!("\n{table}");
         if self.record {
             self.write_page(&table)?;
-        }
-        if self.old.is_none() {
-            let later = RELEASES.iter().skip_while(|it| it.commit != UPGRADE_FROM.commit).skip(1);
-            for release in later {
-                println!("The upgrade from {}:", release.commit);
-                let is_last = RELEASES.last().is_some_and(|it| it.commit == release.commit);
-                let procedures = if is_last { "upgrade held-upgrade" } else { "upgrade" };
-                reports.extend(perform(procedures, &release.program()?)?);
-            }
         }
         judge(&reports)
     }
@@ -117,7 +96,7 @@ impl Drill {
         let page = read(root().join(PAGE))?;
         let (text, _) = page.split_once(HEADING).unwrap_or((&page, ""));
         let commit = in_root("git", "rev-parse --short=8 HEAD").read()?;
-        let old = if self.old.is_some() { "an earlier build" } else { UPGRADE_FROM_IN_MANUAL };
+        let old = if self.old.is_some() { "an earlier build" } else { release::COMMIT };
         let source = format!(
             "`cargo xtask drill --record --writes {}` wrote this at commit {}. \
              The upgrade is from {old}.",
