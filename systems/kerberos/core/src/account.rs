@@ -38,6 +38,9 @@ pub mod attribute {
 /// previous keys and 255 wrong passwords, a record then has less than 6 KiB.
 pub const MAX_ACCOUNT: usize = 2560;
 
+/// The entry of [`Account::strings`] that makes a user a service too. A dump for MIT keeps it.
+pub const SERVICE_STRING: &str = "synod_service";
+
 /// The settings of a principal.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -101,6 +101,15 @@ pub fn is_reserved(realm: &str, name: &str) -> bool {
     name.strip_prefix("krbtgt/") == Some(realm) || name == ROOT || is_management(name)
 }
 
+/// Returns whether a name is a user's, such as `alice` or `alice/admin`. The name of a service has a
+/// host, as `HTTP/www` does.
+pub(crate) fn is_name_of_user(name: &str) -> bool {
+    match name.split_once('/') {
+        Some((_, instance)) => ["admin", "root"].contains(&instance) && !is_built_in(name),
+        None => true,
+    }
+}
+
 /// Returns whether a service takes only tickets that come straight from a login.
 pub(crate) fn is_management(service: &str) -> bool {
     service == PASSWORD_SERVICE || service == ADMIN_SERVICE

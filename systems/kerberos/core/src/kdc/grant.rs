@@ -13,7 +13,6 @@ use gss::{Refusal, code, require};
 use super::authorization::{self, is_exchangeable};
 use super::delegation::Deputy;
 use super::issue::{Issue, session_kind};
-use super::login::LOGIN_ONLY;
 use super::terms::{Limits, Terms};
 use super::{Kdc, Request, Step, checksums, fast, get, principals, standing, trust};
 use super::{display_name, unknown_client, unknown_service};
@@ -28,7 +27,9 @@ use crate::messages::{
     ApRequest, Der, Encoded, KdcRequest, Name, Preauthentication, RequestBody, Ticket,
     TicketContent, Typed, padata,
 };
-use crate::principal::{IMPORTED, Principal, is_built_in, is_management, stored_name};
+use crate::principal::{
+    IMPORTED, Principal, is_built_in, is_management, is_name_of_user, stored_name,
+};
 
 /// The number of arrivals in a generation: a second at full speed. A later retransmission gets a
 /// new ticket, which is as good.
@@ -247,7 +248,7 @@ impl Grant {
             let acceptor = kdc.acceptor(request, usage::TGS_AUTHENTICATOR);
             order.keys.push(self.key_of_user(kdc, &acceptor, issuer, &record)?);
         } else {
-            require(!record.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
+            standing::check_key_of_service(&name, &record, &account)?;
             order.keys = keys;
             order.version = Some(record.version);
         }
@@ -361,9 +362,9 @@ fn check_renewable(
 ) -> Result<(), Refusal> {
     let text = "a ticket for a service with a password cannot be renewed or validated";
     // An import takes some passwords for random keys. Only a policy limits the guesses at those.
-    let is_host = name.split_once('/').is_some_and(|(_, it)| !["admin", "root"].contains(&it));
-    let is_doubtful =
-        service.id == IMPORTED && !is_host && kdc.account(name, service)?.1.policy.is_some();
+    let is_doubtful = service.id == IMPORTED
+        && is_name_of_user(name)
+        && kdc.account(name, service)?.1.policy.is_some();
     require(!service.has_password && !is_doubtful, code::POLICY, text)?;
     let is_current = ticket.content.key_version.is_none_or(|it| it == i64::from(service.version));
     require(is_current, code::BADKEYVER, "the service has new keys: ask for a new ticket")

@@ -15,7 +15,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use gss::{Refusal, code, require};
+use gss::{Refusal, code};
 use replica::Operation;
 
 use super::issue::{Issue, LoginReply, no_common_kind, session_kind};
@@ -26,7 +26,7 @@ use super::{Kdc, Request, Step, fast, grant, out_of_order, standing};
 use super::{display_name, unknown_client, unknown_service};
 use crate::Mutant;
 use crate::account::Account;
-use crate::account::attribute::{PWCHANGE_SERVICE, REQUIRES_PWCHANGE};
+use crate::account::attribute::PWCHANGE_SERVICE;
 use crate::crypto::{Key, KeyKind, digest, usage};
 use crate::database::{Command, Identity, Outcome, Penalty, Proof, Reply};
 use crate::extensions::{self, ArmoredRequest, empty_item};
@@ -39,9 +39,6 @@ use crate::principal::{
     ADMIN_SERVICE, IMPORTED, PASSWORD_SERVICE, Principal, is_admin_alias, is_management,
     stored_name,
 };
-
-/// The sentence for a request that names a user as its service.
-pub const LOGIN_ONLY: &str = "this principal only logs in, and is no service";
 
 /// A login in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -220,7 +217,7 @@ impl Login {
             service_name == PASSWORD_SERVICE || service_account.has(PWCHANGE_SERVICE);
         standing::check_login(&account, changes_password, now)?;
         standing::check_service(&service_account, now)?;
-        require(!service.rights.is_login_only, code::MUST_USE_USER2USER, LOGIN_ONLY)?;
+        standing::check_key_of_service(&service_name, service, &service_account)?;
         let limits = Limits::new(&kdc.policy, &account, &service_account);
         Terms::of_login(&self.body, &limits, is_management(&service_name), now)?;
         let session_kind = session_kind(&self.body, &service_keys, &service_account)?;
@@ -279,12 +276,8 @@ impl Login {
         {
             Verdict::Right(key, Proof::new(&encrypted, time, &request.digest, now))
         } else {
-            // A dump shows no difference between `addprinc -pw` and `addprinc -randkey`.
-            let may_be_random = client.id == IMPORTED
-                && client.version == 1
-                && !parties.account.has(REQUIRES_PWCHANGE);
             Verdict::Wrong(Guess {
-                has_password: client.has_password && !may_be_random,
+                has_password: client.has_password,
                 digest: u64::from_be_bytes(digest(&encrypted.cipher)),
                 refusal: wrong(),
             })

@@ -2,7 +2,8 @@
 
 use gss::{Refusal, code, require};
 
-use crate::account::{Account, attribute};
+use crate::account::{Account, SERVICE_STRING, attribute};
+use crate::principal::{IMPORTED, Principal, is_name_of_user};
 
 /// The string with which a service demands indicators of strong logins. This KDC issues none.
 const REQUIRED_INDICATORS: &str = "require_auth";
@@ -30,4 +31,22 @@ pub fn check_service(account: &Account, now: i64) -> Result<(), Refusal> {
     let needs_more = account.has(attribute::REQUIRES_HW_AUTH)
         || account.strings.contains_key(REQUIRED_INDICATORS);
     require(!needs_more, code::POLICY, "the service needs a kind of login that this KDC lacks")
+}
+
+/// Checks that a ticket may be encrypted in the key of a principal. The holder of such a ticket can
+/// guess that key's password offline, where neither preauthentication nor a lockout applies.
+pub fn check_key_of_service(
+    name: &str,
+    service: &Principal,
+    account: &Account,
+) -> Result<(), Refusal> {
+    let text = "this principal only logs in, and is no service";
+    require(!service.rights.is_login_only, code::MUST_USE_USER2USER, text)?;
+    // A dump of MIT's does not say whether keys are random.
+    let may_have_password = service.has_password || service.id == IMPORTED;
+    let is_user =
+        may_have_password && is_name_of_user(name) && !account.strings.contains_key(SERVICE_STRING);
+    let text =
+        "this principal is a user. `synod-kerberos modify --service true` makes it a service";
+    require(!is_user, code::MUST_USE_USER2USER, text)
 }

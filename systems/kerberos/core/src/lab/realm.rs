@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use replica::{Machine, Operation};
 
+use crate::account::{Record, SERVICE_STRING};
 use crate::client::Client;
 use crate::crypto::{Entropy, Key, KeyKind, digest};
 use crate::database::{Command, Database, Query, Reply};
@@ -78,14 +79,20 @@ pub fn sealed(name: &str, password: &str) -> Bytes {
 }
 
 /// Returns the command that founds the realm with `alice`, `bob` and `mallory`. Their ids are 1 to
-/// 3, and `bob` is an administrator.
+/// 3, and `bob` is an administrator. All but `alice` are services too.
 pub fn found() -> Command {
     let Command::Found(realm, mut principals) = master().found(REALM, &mut entropy(REALM)) else {
         unreachable!("The master key founds a realm.")
     };
     principals.extend((1..).zip(["alice", "bob", "mallory"]).map(|(id, name)| {
         let rights = Rights { is_admin: name == "bob", is_login_only: false };
-        (name.into(), Principal::new(id, sealed(name, name), true, rights))
+        let mut record = Record::new(id);
+        record.principal = Principal::new(id, Bytes::new(), true, rights);
+        record.keys.push(key(name));
+        if name != "alice" {
+            record.account.strings.insert(SERVICE_STRING.into(), "true".into());
+        }
+        (name.into(), master().seal_record(name, &record, &mut entropy(name).child(&[b"seal"])))
     }));
     Command::Found(realm, principals)
 }

@@ -430,25 +430,23 @@ fn a_policy_locks_an_imported_principal_whose_keys_count_as_random() {
 }
 
 #[test]
-fn only_a_policy_locks_an_imported_principal_with_its_first_keys() {
-    for (version, attributes, is_locked) in
-        [(1, 0, false), (2, 0, true), (1, REQUIRES_PWCHANGE, true)]
-    {
+fn an_imported_user_is_locked_like_any_other_and_is_no_service() {
+    for (has_password, version) in [(true, 1), (true, 2), (false, 3)] {
         let mut site = Site::new();
         let mut record = kerberos::account::Record::new(kerberos::principal::IMPORTED);
-        record.keys.push(realm::key("hdfs"));
-        record.principal.has_password = true;
+        record.keys.push(realm::key("carol"));
+        record.principal.has_password = has_password;
         record.principal.version = version;
-        record.account.attributes = attributes;
         let (master, entropy) = (realm::master(), &mut realm::entropy("import"));
-        let page = vec![("hdfs".to_string(), master.seal_record("hdfs", &record, entropy))];
+        let page = vec![("carol".to_string(), master.seal_record("carol", &record, entropy))];
         site.administer(Request::Restore(master.seal_page(REALM, &page, entropy))).unwrap();
+        assert_eq!(site.log_in("alice", "alice", "carol").err(), Some(code::MUST_USE_USER2USER));
         for _ in 0..Policy::USUAL.lockout.failures {
             site.time += 1;
-            assert!(site.log_in("hdfs", "stale", PASSWORD_SERVICE).is_err());
+            assert!(site.log_in("carol", "guess", TICKETS).is_err());
         }
-        let error = site.log_in("hdfs", "hdfs", PASSWORD_SERVICE).err();
-        assert_eq!(error, is_locked.then_some(code::CLIENT_REVOKED), "{version} {attributes}");
+        let error = site.log_in("carol", "carol", TICKETS).err();
+        assert_eq!(error, has_password.then_some(code::CLIENT_REVOKED), "version {version}");
     }
 }
 

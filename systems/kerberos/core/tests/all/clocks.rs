@@ -48,11 +48,11 @@ fn a_proof_is_still_used_once() {
 }
 
 #[test]
-fn five_guesses_lock_a_principal_for_five_minutes_at_every_node() {
+fn ten_guesses_lock_a_principal_for_five_minutes_at_every_node() {
     for [one, other] in SKEWS.into_iter().flat_map(|skew| [[0, skew], [skew, 0]]) {
         let mut site = Site::new();
-        for clock in [one, other, one, other, one] {
-            site.time += 100;
+        for clock in [one, other].repeat(5) {
+            site.time += 50;
             assert_eq!(log_in(&mut site, clock, "guess"), Some(code::PREAUTH_FAILED));
         }
         for (time, expected) in [(799, Some(code::CLIENT_REVOKED)), (800, None)] {

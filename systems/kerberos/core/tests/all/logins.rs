@@ -94,7 +94,7 @@ fn a_retransmission_gets_the_same_bytes_at_any_node_and_a_replay_gets_an_error()
 }
 
 #[test]
-fn five_wrong_passwords_in_a_row_lock_a_principal_for_a_while() {
+fn ten_wrong_passwords_in_a_row_lock_a_principal_for_a_while() {
     let mut site = Site::new();
     let guess = |site: &mut Site, count| {
         for _ in 0..count {
@@ -103,16 +103,16 @@ fn five_wrong_passwords_in_a_row_lock_a_principal_for_a_while() {
             assert!(site.fetch(&attempt).is_err(), "the retransmission");
         }
     };
-    guess(&mut site, 4);
+    guess(&mut site, 9);
     let overheard = site.attempt("alice", "alice", TICKETS);
     assert!(site.fetch(&overheard).is_ok());
-    guess(&mut site, 4);
+    guess(&mut site, 9);
     assert!(site.fetch(&overheard).is_ok(), "a retransmission, which forgets no guess");
     guess(&mut site, 1);
     site.time = 299;
     assert_eq!(site.log_in("alice", "alice", TICKETS).err(), Some(code::CLIENT_REVOKED));
     site.time = 300;
-    guess(&mut site, 5);
+    guess(&mut site, 10);
     assert_eq!(site.log_in("alice", "alice", TICKETS).err(), Some(code::CLIENT_REVOKED));
     site.administer(Request::Unlock("alice".into())).unwrap();
     assert!(site.log_in("alice", "alice", TICKETS).is_ok());
@@ -128,7 +128,7 @@ fn a_right_password_that_was_read_before_the_lock_reveals_nothing() {
     let Centre { kdc, database, .. } = &mut site.centre;
     let (mut exchange, Step::Execute(read)) = kdc.begin(login.bytes, arrival(0)) else { panic!() };
     let step = kdc.advance(&mut exchange, Input::Reply(realm::execute(database, read)));
-    (0..5).for_each(|_| assert!(site.log_in("alice", "guess", TICKETS).is_err()));
+    (0..10).for_each(|_| assert!(site.log_in("alice", "guess", TICKETS).is_err()));
     assert_eq!(error(&site.centre.finish(&mut exchange, step).unwrap()).code, code::CLIENT_REVOKED);
 }
 

@@ -1,6 +1,7 @@
 //! The ticket-granting service.
 
 use kerberos::acceptor::open_ticket;
+use kerberos::account::SERVICE_STRING;
 use kerberos::admin::{NewKeys, Request};
 use kerberos::client::Credential;
 use kerberos::code;
@@ -225,5 +226,24 @@ fn a_service_ticket_that_only_names_its_client_is_not_exchanged() {
         let sealed = key.encrypt(usage::TICKET, &content.encode(), &mut realm::entropy(""));
         old.ticket.content.cipher = sealed.cipher;
         assert_eq!(site.ask("www", &old, options(option)).err(), Some(code::TGT_REVOKED));
+    }
+}
+
+#[test]
+fn no_ticket_is_in_the_key_of_a_users_password_unless_the_user_is_made_a_service() {
+    let mut site = Site::new();
+    let tickets = site.log_in_with(|_| {}).unwrap();
+    let errors = |site: &mut Site, name| {
+        [site.ask(name, &tickets, |_| {}).err(), site.log_in("alice", "alice", name).err()]
+    };
+    for (name, is_user) in [("carol", true), ("carol/admin", true), ("HTTP/www", false)] {
+        site.add(name);
+        assert_eq!(errors(&mut site, name), [None; 2], "{name} has random keys");
+        let password = NewKeys { has_password: true, ..new_keys("secret") };
+        site.administer(Request::SetKeys(name.into(), password)).unwrap();
+        let refusal = is_user.then_some(code::MUST_USE_USER2USER);
+        assert_eq!(errors(&mut site, name), [refusal; 2], "{name}");
+        site.modify(name, |it| it.string = Some((SERVICE_STRING.into(), Some("true".into()))));
+        assert_eq!(errors(&mut site, name), [None; 2], "{name} is a service");
     }
 }

@@ -8,8 +8,8 @@ use commands::failure::Failure;
 use commands::file;
 use commands::print::{check_output, print_json, print_line};
 use commands::report::Format;
-use kerberos::account::Modification;
 use kerberos::account::attribute::{DISALLOW_ALL_TIX, OK_TO_AUTH_AS_DELEGATE, REQUIRES_PWCHANGE};
+use kerberos::account::{Modification, SERVICE_STRING};
 use kerberos::admin::{Description, NewKeys, Request, Response};
 use kerberos::crypto::KeyKind;
 use kerberos::kdc::Derivation;
@@ -57,7 +57,7 @@ pub struct Add {
     /// Let it manage all principals
     #[arg(long)]
     admin: bool,
-    /// Issue no tickets to it as a service. With one, any user could guess its password offline
+    /// Issue no tickets for it as a service [default: if it has a password, and no host in its name]
     #[arg(long)]
     login_only: bool,
     #[command(flatten)]
@@ -101,6 +101,9 @@ struct Settings {
     /// Whether it may manage all principals
     #[arg(long, value_name = "BOOL")]
     admin: Option<bool>,
+    /// Whether this user is a service too. Any other user can then guess its password offline
+    #[arg(long, value_name = "BOOL")]
+    service: Option<bool>,
     /// The services at which it may act for its own clients (S4U2Proxy), or an empty list
     #[arg(long, value_name = "SERVICES", value_delimiter = ',')]
     delegate_to: Option<Vec<String>>,
@@ -232,6 +235,9 @@ impl Modify {
             change.expires = settings.expires;
             change.policy = settings.policy;
             change.is_admin = settings.admin;
+            if let Some(is_service) = settings.service {
+                change.string = Some((SERVICE_STRING.into(), is_service.then(|| "true".into())));
+            }
             if let Some(services) = settings.delegate_to {
                 let names = services.iter().filter(|it| !it.is_empty());
                 let names: Result<_, _> = names.map(|it| admin.local_name(it)).collect();

@@ -40,7 +40,7 @@ fn passwords_locks_and_replays_hold_on_every_node_and_survive_kills() {
     let leader = site.0.leader_after(0);
     site.0.kill(leader.node);
     let others = [1, 2].map(|it| (leader.node + it) % 3);
-    for guess in 0..5 {
+    for guess in 0..10 {
         assert!(site.log_in(others[guess % 2], "alice", old).is_err());
     }
     site.0.kill_all();

@@ -66,10 +66,10 @@ fn mit(program: &Path) -> Result<()> {
     realm.administer(&format!("add bob --password old --enctypes {}", ENCTYPES[0]))?;
     shows(realm.typing("kpasswd bob", &["old", "new", "new"])?, "Password changed")?;
     realm.typing("kinit bob", &["new"])?.read()?;
-    for _ in 0..4 {
+    for _ in 0..9 {
         refuses(realm.typing("kinit bob", &["old"])?, "Password incorrect")?;
     }
-    // A copy of the fifth guess may find the lock that the original has caused.
+    // A copy of the tenth guess may find the lock that the original has caused.
     refuses(realm.typing("kinit bob", &["old"])?, "")?;
     refuses(realm.typing("kinit bob", &["new"])?, "credentials have been revoked")
 }
