@@ -9,7 +9,7 @@ use std::thread;
 use bytes::Bytes;
 use coda::Venus;
 use coda::object::{Access, Kind, Link, Time};
-use coda::venus::{Caller, Error, Lock, OpenMode};
+use coda::venus::{Caller, Error, Lock, OpenMode, Replacement};
 use coda::version::Id;
 use fuser::{
     Errno, FileAttr, FileHandle, FileType, Generation, INodeNo, LockType, Mode, Owner, ReplyEmpty,
@@ -30,32 +30,32 @@ use crate::remote::now;
 /// The entries of an open folder, as they were when its listing began.
 pub type Listing = Vec<(Id, FileType, Bytes)>;
 
-/// The place that writes have reached when `close` returns.
+/// The place that writes have reached when a call returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum OnClose {
+pub enum Reach {
     Journal,
     Disk,
-    /// The disk, and the servers unless the client is offline. `fsync` waits for them, too.
+    /// The disk, and the servers unless the client is offline.
     Servers,
 }
 
 pub struct Mount {
     pub client: Arc<Client>,
-    pub on_close: OnClose,
+    pub on_close: Reach,
     pub threads: Threads,
     pub listings: Mutex<BTreeMap<u64, Listing>>,
     /// The files that are being executed, once for each handle.
     pub running: Arc<Mutex<Vec<INodeNo>>>,
     /// The attributes of removed objects, until the kernel forgets them. A pipe or a folder can be
     /// in use without a handle of ours.
-    pub removed: Mutex<BTreeMap<u64, FileAttr>>,
+    pub removed: Arc<Mutex<BTreeMap<u64, FileAttr>>>,
     pub handles: Handles,
     /// Whether a handle that bypasses the kernel's pages can still be mapped, as from Linux 6.6.
     pub can_bypass_pages: bool,
 }
 
 impl Mount {
-    pub fn new(client: Arc<Client>, on_close: OnClose) -> Mount {
+    pub fn new(client: Arc<Client>, on_close: Reach) -> Mount {
         let (threads, listings, running, removed, handles) = Default::default();
         Mount {
             client,
@@ -92,15 +92,12 @@ impl Mount {
         _ = thread::Builder::new().spawn(move || work(&client));
     }
 
-    /// Makes a call that takes a name. Under `--strict-locks`, it first claims that name.
+    /// Makes a call that takes a name. It first claims that name from the other clients.
     pub fn take_name(
         &self,
         link: Link,
         call: impl FnOnce(&Client, Result<Link, Errno>) + Send + 'static,
     ) {
-        if !self.client.lock().locks.is_strict {
-            return call(&self.client, Ok(link));
-        }
         self.aside(move |client| {
             locks::with_name(client, &link, |claimed| call(client, claimed.map(|()| link.clone())));
         });
@@ -143,39 +140,48 @@ impl Mount {
 
     pub fn remove(&self, request: &Request, link: &Link, is_folder: bool) -> Result<(), Error> {
         let program = self.threads.program(request.pid());
-        self.unname(link, |venus| {
+        unname(&self.client, &self.removed, link, |venus| {
             venus.note_unlink(link, &program, now())?;
             venus.remove(link, is_folder, now())
         })
     }
 
-    /// Makes a call that may remove the object with a name, and keeps its attributes if it does.
-    pub fn unname(
+    /// Renames an object. A rename that must not replace another one claims the new name.
+    pub fn rename_link(
         &self,
-        link: &Link,
-        call: impl FnOnce(&mut Venus<Disk>) -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        let last = self.client.with(|venus| {
-            let last = venus.lookup(link)?.map(|id| stat(venus, id)).transpose()?;
-            call(venus).map(|()| last.filter(|it| venus.names().get(Id(it.ino.0)).is_none()))
-        })?;
-        if let Some(last) = last {
-            lock(&self.removed)
-                .insert(self.client.nodes.node(Id(last.ino.0)).0, FileAttr { nlink: 0, ..last });
+        request: &Request,
+        from: Link,
+        to: Link,
+        how: Replacement,
+        reply: ReplyEmpty,
+    ) {
+        let (program, removed) = (self.threads.program(request.pid()), self.removed.clone());
+        let finish = move |client: &Client, to: Result<Link, Errno>| match to {
+            Ok(to) => {
+                let rename = |venus: &mut Venus<Disk>| {
+                    venus.note_rename(&from, &to, how, &program, now())?;
+                    venus.rename(&from, &to, how, now())
+                };
+                confirm(reply, unname(client, &removed, &to, rename));
+            }
+            Err(error) => reply.error(error),
+        };
+        match how {
+            Replacement::Refuse => self.take_name(to, finish),
+            Replacement::Replace | Replacement::Exchange => finish(&self.client, Ok(to)),
         }
-        Ok(())
     }
 
-    /// Makes everything durable, after some slow work.
+    /// Makes everything durable on the disk or at the servers too, after some slow work.
     pub fn sync_after(
         &self,
+        reach: Reach,
         reply: ReplyEmpty,
         work: impl FnOnce(&Client) -> Result<(), Error> + Send + 'static,
     ) {
-        let writes_through = self.on_close == OnClose::Servers;
         self.aside(move |client| {
             let synced = work(client).and_then(|()| client.sync_disk());
-            if writes_through && synced.is_ok() {
+            if reach == Reach::Servers && synced.is_ok() {
                 client.try_send_log();
             }
             confirm(reply, synced);
@@ -183,7 +189,7 @@ impl Mount {
     }
 
     pub fn sync(&self, reply: ReplyEmpty) {
-        self.sync_after(reply, |_| Ok(()));
+        self.sync_after(Reach::Servers, reply, |_| Ok(()));
     }
 
     /// Returns the entries of a folder, unless it is removed.
@@ -326,4 +332,21 @@ pub fn seek(venus: &Venus<Disk>, id: Id, mut offset: u64, whence: Whence) -> Res
 /// Returns the access of a new object. The kernel has applied the umask.
 pub fn access(mode: Mode, owner: Owner) -> Access {
     Access { mode: mode.bits(), owner: owner.uid, group: owner.gid }
+}
+
+/// Makes a call that may remove the object with a name, and keeps its attributes if it does.
+fn unname(
+    client: &Client,
+    removed: &Mutex<BTreeMap<u64, FileAttr>>,
+    link: &Link,
+    call: impl FnOnce(&mut Venus<Disk>) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let last = client.with(|venus| {
+        let last = venus.lookup(link)?.map(|id| stat(venus, id)).transpose()?;
+        call(venus).map(|()| last.filter(|it| venus.names().get(Id(it.ino.0)).is_none()))
+    })?;
+    if let Some(last) = last {
+        lock(removed).insert(client.nodes.node(Id(last.ino.0)).0, FileAttr { nlink: 0, ..last });
+    }
+    Ok(())
 }

@@ -22,7 +22,7 @@ use fuser::{
 };
 use node::request_queue::lock;
 
-use super::calls::{Listing, Mount, OnClose, access, edit, may_pass, resize, seek};
+use super::calls::{Listing, Mount, Reach, access, edit, may_pass, resize, seek};
 use super::client::{Client, Failed};
 use super::descriptors::is_last_close;
 use super::disk::Disk;
@@ -185,12 +185,7 @@ impl Filesystem for Mount {
             _ => return reply.error(Errno::EINVAL),
         };
         let (from, to) = (self.name(parent, name), self.name(new_parent, new_name));
-        let program = self.threads.program(request.pid());
-        let rename = |venus: &mut Venus<Disk>| {
-            venus.note_rename(&from, &to, how, &program, now())?;
-            venus.rename(&from, &to, how, now())
-        };
-        confirm(reply, self.unname(&to, rename));
+        self.rename_link(request, from, to, how, reply);
     }
 
     fn link(&self, _: &Request, ino: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
@@ -363,11 +358,11 @@ impl Filesystem for Mount {
         locks::unlock(&self.client, ino, |all, it, now| {
             all.unlock(it, owner.0, [0, u64::MAX], now)
         });
-        if !writes || flushed.is_err() || self.on_close == OnClose::Journal {
+        if !writes || flushed.is_err() || self.on_close == Reach::Journal {
             return confirm(reply, flushed);
         }
         // The kernel does not wait for the release, so the last close must store a truncation.
-        self.sync_after(reply, move |client| {
+        self.sync_after(self.on_close, reply, move |client| {
             if client.with(|venus| venus.is_emptied(id))
                 && is_last_close(client.disk.root(), id, thread)
             {

@@ -11,10 +11,8 @@ use fuser::{INodeNo, RequestId};
 #[derive(Default)]
 pub struct LockState {
     pub table: Locks,
-    /// Whether a lock fails rather than exclude only local programs.
+    /// Whether locks and new names fail while the mount is offline, even after `disconnect`.
     pub is_strict: bool,
-    /// Whether the user has been told of a local lock since the last claim that succeeded.
-    pub has_warned: bool,
     /// The number of programs that wait.
     pub waiters: u32,
     /// The requests for locks that have no reply yet, and whether the kernel has interrupted each.

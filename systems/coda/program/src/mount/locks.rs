@@ -8,6 +8,7 @@ use std::sync::MutexGuard;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use coda::Venus;
 use coda::claim::{LEASE, LockMode};
 use coda::interface::{Query, Reply};
 use coda::object::Link;
@@ -20,7 +21,8 @@ use replica::Operation;
 
 use super::caller::Program;
 use super::client::{Client, Shared};
-use super::lock_state::Failure;
+use super::disk::Disk;
+use super::lock_state::{Failure, LockState};
 use super::posix::errno;
 use crate::remote::BACKOFF;
 use crate::wire::NEEDS_UPGRADE;
@@ -78,7 +80,7 @@ pub fn try_lock(client: &Client, request: &Locking) -> bool {
     let (file, moment) = (file_of(client, &shared, request.node), moment(&shared, Instant::now()));
     let Shared { venus, locks, .. } = &mut *shared;
     let is_free = locks.table.judge(venus, file, request.lock, moment) == Verdict::Free
-        && (!moment.is_offline || locks.has_warned)
+        && (!moment.is_offline || may_lock_offline(venus, locks))
         && !venus.is_outdated(client.nodes.id(request.node))
         && !locks.stale.contains(&request.node)
         && !request.overwriter.is_some_and(|it| venus.note_writer(file, &it))
@@ -124,37 +126,52 @@ pub fn interrupt(client: &Client, request: RequestId) {
 
 /// Makes a call that takes a name, once the cache has all that other clients have done under a
 /// claim of that name. The claim lasts until the servers have the result.
+///
+/// Offline, the call goes ahead without a claim, since programs could hardly work without `mkdir`
+/// and `mkstemp`. If another client takes the name too, the merge keeps both objects.
 pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errno>)) {
     let lock = describe(FileHandle(0), LockOwner(0), [0, u64::MAX], LockType::Write, 0);
     let (began, mut shared) = (Instant::now(), client.lock());
-    let Shared { venus, locks, .. } = &mut *shared;
-    let Ok(id) = locks.table.request_name(venus, link, lock) else {
-        drop(shared);
-        return call(Err(Errno::ENOLCK));
-    };
-    locks.waiters += 1;
-    client.notify();
+    let mut requested = None;
+    shared.locks.waiters += 1;
     let result = loop {
         // The kernel has locked the directory, so it cannot take the invalidations of a pull now.
         let moment = Moment { shown: shared.venus.version(), ..moment(&shared, began) };
-        if shared.venus.names().lookup(link).is_some() {
+        let Shared { venus, locks, outage, .. } = &mut *shared;
+        if venus.names().lookup(link).is_some() {
             break Err(Errno::EEXIST);
-        } else if moment.is_offline {
-            break Err(Errno::ENETDOWN);
-        } else if shared.locks.table.judge(&shared.venus, id, lock, moment) == Verdict::Free {
-            shared.locks.table.grant(id, lock, moment.now);
+        }
+        // The servers may grant claims while the log cannot be sent, as when GFS is down.
+        if moment.is_offline || outage.as_ref().is_some_and(|it| it.since.elapsed() >= PATIENCE) {
+            break if locks.is_strict { Err(Errno::ENETDOWN) } else { Ok(()) };
+        }
+        // The table is full while thousands of earlier names wait for the log.
+        if requested.is_none() {
+            requested = locks.table.request_name(venus, link, lock).ok();
+            client.notify();
+        }
+        if let Some(id) = requested
+            && locks.table.judge(venus, id, lock, moment) == Verdict::Free
+        {
+            locks.table.grant(id, lock, moment.now);
             break Ok(());
-        } else if began.elapsed() > Duration::from_millis(LEASE) + PATIENCE {
+        }
+        // A dead holder loses its claim with its lease. This client's own log needs no limit.
+        if began.elapsed() > Duration::from_millis(LEASE) + PATIENCE && venus.is_clean() {
             break Err(Errno::ENOLCK);
         }
         shared = client.wait(shared, WAIT_TICK);
     };
-    shared.locks.table.withdraw(id, lock);
     shared.locks.waiters -= 1;
+    if let Some(id) = requested {
+        shared.locks.table.withdraw(id, lock);
+    }
     drop(shared);
     call(result);
-    client.lock().locks.table.close(id, lock.handle, clock());
-    client.notify();
+    if let Some(id) = requested {
+        client.lock().locks.table.close(id, lock.handle, clock());
+        client.notify();
+    }
 }
 
 /// Changes the locks of a file, if it has any.
@@ -245,7 +262,6 @@ pub fn keep_claims(client: &Client) {
         let former = locks.failure.take();
         client.notify();
         let Err(why) = taken else {
-            locks.has_warned = false;
             backoff.reset();
             continue;
         };
@@ -313,11 +329,8 @@ impl Waiter {
         let is_refusal =
             locks.failure.as_ref().is_some_and(|it| it.is_refusal && it.last > self.began);
         let error = match locks.table.judge(venus, self.file, lock, moment) {
-            Verdict::Free if moment.is_offline && locks.is_strict => Errno::ENOLCK,
+            Verdict::Free if moment.is_offline && !may_lock_offline(venus, locks) => Errno::ENOLCK,
             Verdict::Free => {
-                if moment.is_offline && !std::mem::replace(&mut locks.has_warned, true) {
-                    print_notice("offline, locks exclude only local programs: see --strict-locks");
-                }
                 let id = client.nodes.id(node);
                 let is_held = locks.table.is_held(self.file);
                 if !is_held || !locks.nodes.get(&self.file).is_some_and(|it| it.contains(&node)) {
@@ -360,6 +373,12 @@ impl Waiter {
         };
         Ok(Some(Err(error)))
     }
+}
+
+/// Returns whether a lock may exclude only local programs. A mount that has merely lost its servers
+/// refuses it, because its user has not chosen that.
+fn may_lock_offline(venus: &Venus<Disk>, locks: &LockState) -> bool {
+    venus.is_disconnected() && !locks.is_strict
 }
 
 /// Returns the circumstances of a request that was made at some time.

@@ -40,7 +40,7 @@ use fuser::{Config, MountOption, Session, SessionACL};
 use rustix::io::Errno;
 
 use crate::remote::ServerFlags;
-use calls::{Mount, OnClose};
+use calls::{Mount, Reach};
 use client::Client;
 
 /// The smallest cache.
@@ -70,14 +70,14 @@ pub struct MountCommand {
     /// Let other users in. The permissions of the files apply
     #[arg(long)]
     allow_other: bool,
-    /// Make every close wait for the disk, as fsync does
+    /// Make every close wait for the disk
     #[arg(long)]
     sync_on_close: bool,
-    /// Make close and fsync wait for the disk, and for the servers while they can be reached
+    /// Make every close wait for the disk, and for the servers while they can be reached, as fsync does
     #[arg(long)]
     write_through: bool,
-    /// Make O_EXCL, mkdir and new links exclude other mounts with this flag. Offline, these calls
-    /// and all locks fail [default: they exclude only local programs]
+    /// Offline, refuse O_EXCL, mkdir, new links and all locks, even after `disconnect` [default: they
+    /// exclude only local programs then, and locks need `disconnect`]
     #[arg(long)]
     strict_locks: bool,
     /// Serve /metrics, /health, /livez and /readyz at this address, which has no login
@@ -184,9 +184,9 @@ impl MountCommand {
         ];
         let lifetime = Lifetime::begin(self.with_parent)?;
         let on_close = match (self.write_through, self.sync_on_close) {
-            (true, _) => OnClose::Servers,
-            (false, true) => OnClose::Disk,
-            (false, false) => OnClose::Journal,
+            (true, _) => Reach::Servers,
+            (false, true) => Reach::Disk,
+            (false, false) => Reach::Journal,
         };
         let mount = Mount::new(client.clone(), on_close);
         let session = Session::new(mount, folder, &config).map_err(|error| {

@@ -146,23 +146,35 @@ fn locks_do_not_depend_on_the_wall_clock() {
 }
 
 #[test]
-fn strict_locks_and_lock_files_never_exclude_only_local_programs() {
+fn connected_mounts_give_a_name_to_one_caller() {
     if !has_fuse() {
         return;
     }
-    let mut site = Site::new(1);
-    let _mounts = ["a", "b"].map(|name| site.mount(name, &["--strict-locks"]));
+    let site = Site::new(1);
+    let _mounts = ["a", "b"].map(|name| site.mount(name, &[]));
     let winners = site.shell(
         "echo > a/own-a; echo > b/own-b
          file() { (set -C; : > $1/file); }; directory() { mkdir $1/directory; }
          symlink() { ln -s $1 $1/symlink; }; link() { ln $1/own-$1 $1/link; }
-         for make in file directory symlink link; do
+         rename() { mv -n $1/own-$1 $1/rename; test ! -e $1/own-$1; }
+         for make in file directory symlink link rename; do
              for it in a b; do $make $it 2>/dev/null && echo $make & done; wait
          done",
     );
-    assert_eq!(winners, "file\ndirectory\nsymlink\nlink");
+    assert_eq!(winners, "file\ndirectory\nsymlink\nlink\nrename");
+}
+
+#[test]
+fn a_lock_excludes_only_local_programs_only_after_disconnect() {
+    if !has_fuse() {
+        return;
+    }
+    let mut site = Site::new(1);
+    let _mounts = [site.mount("a", &[]), site.mount("b", &["--strict-locks"])];
+    site.shell("echo > a/own-a; echo > b/own-b");
     site.fails("coda disconnect b; flock b/own-b true", "No locks available");
     site.fails("mkdir b/offline", "Network is down");
     site.servers.kill_all();
     site.fails("flock a/own-a true", "No locks available");
+    site.shell("mkdir a/offline; coda disconnect a; flock a/own-a true");
 }

@@ -163,20 +163,28 @@ fn an_unmount_keeps_the_writes_of_open_files_and_the_next_mount_waits_for_it() {
 }
 
 #[test]
-fn with_write_through_a_close_waits_for_the_servers_unless_they_are_gone() {
+fn fsync_and_a_close_that_writes_through_wait_for_the_servers_unless_they_are_gone() {
     if !has_fuse() {
         return;
     }
     let mut site = Site::new(1);
-    let _mount = site.mount("a", &["--write-through"]);
-    // On a busy machine, the servers may seem gone for a moment.
-    wait_for("a close that empties the log", || {
-        let status = site.shell("head -c 5M /dev/zero > a/f; coda disconnect a; coda status a");
-        site.sync("a");
-        status.contains(" 0 changes").then_some(())
-    });
+    let _mounts = [site.mount("a", &["--write-through"]), site.mount("b", &[])];
+    let writes = [("a", "> a/f"), ("b", "| dd of=b/g bs=1M conv=fsync status=none")];
+    for (mount, sink) in writes {
+        // On a busy machine, the servers may seem gone for a moment.
+        wait_for("a write that empties the log", || {
+            let status = site.shell(&format!(
+                "head -c 5M /dev/zero {sink}; coda disconnect {mount}; coda status {mount}"
+            ));
+            site.sync(mount);
+            status.contains(" 0 changes").then_some(())
+        });
+    }
     site.servers.kill(0);
-    assert_eq!(site.shell("echo offline > a/f; cat a/f"), "offline");
+    for (_, sink) in writes {
+        site.shell(&format!("echo offline {sink}"));
+    }
+    assert_eq!(site.shell("cat a/f b/g"), "offline\noffline");
 }
 
 #[test]
