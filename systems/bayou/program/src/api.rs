@@ -154,6 +154,7 @@ fn submit(
             keys = fixed_keys::add(connection, &mut operation, &state.id, environment::now())?;
         }
         add_premises(replica, &mut operation, token, retry.map(|it| &it.original))?;
+        replica.storage().tentative.check_cascades(&operation)?;
         let before = replica.state().known.vector.clone();
         let id = replica.update(operation, &mut token.session)?;
         token.reads.note_write(&id, &before);

@@ -32,7 +32,7 @@ pub struct Create {
         value_parser = clap::value_parser!(u32).range(1_000..=2_000_000_000))]
     max_steps: u32,
     /// How a new row gets its INTEGER PRIMARY KEY at a replica other than the primary
-    #[arg(long, value_enum, default_value_t = KeyChoice::Sequential, conflicts_with = "from")]
+    #[arg(long, value_enum, default_value_t = KeyChoice::Fixed, conflicts_with = "from")]
     keys: KeyChoice,
     #[command(flatten)]
     target: Target,

@@ -6,7 +6,7 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use bayou::{ReplicaId, State};
+use bayou::State;
 use children::PORTS_PER_NODE;
 use clap::Args;
 use commands::cluster::up::UpFlags;
@@ -18,11 +18,12 @@ use node::Url;
 use node::tls::Credentials;
 use serde_json::json;
 
+use super::adopt::{self, KeyChoice};
 use super::failures::Failures;
 use super::flags::{ForgetAfter, Secrets, Target};
 use super::primary::succession_warning;
 use crate::error::{Result, invalid};
-use crate::folder::{Folder, MAX_STEPS, new_identity};
+use crate::folder::{Folder, MAX_STEPS};
 use crate::forgetting::{self, Policy};
 use crate::http::client::Peer;
 use crate::http::server::{self, Access, STACK_BYTES, USUAL_CLIENTS};
@@ -269,7 +270,10 @@ fn open_or_create(path: PathBuf, node: u16, primary: SocketAddr) -> Result<Folde
                 path.display()
             )));
         }
-        0 => Folder::create(&path, &new_identity(MAX_STEPS)?, ReplicaId::PRIMARY)?,
+        0 => {
+            adopt::found(&path, MAX_STEPS, KeyChoice::Fixed, None)?;
+            Folder::open(&path)?
+        }
         _ => peer.create_replica(&path)?,
     };
     if node > 0 && api::status(&folder)?.role == "incomplete" {

@@ -39,6 +39,7 @@ use crate::error::{Error, Result};
 use crate::folder::MAX_STEPS;
 use crate::forgetting::{self, Policy};
 use crate::log::Identity;
+use crate::sql::cascades;
 use crate::sql::database::Database;
 use crate::sql::history;
 use crate::sql::operation::{Document, Operation};
@@ -264,7 +265,8 @@ impl Run<'_> {
             Err(Error::Invalid(why)) => {
                 self.report.trace.push(format!("n{index} refuses {text}: {why}"));
                 self.report.marks.push(Mark::Refused);
-                let is_valid = self.is_calm && copy.run(&script, None).is_ok();
+                let would_cascade = text.contains("REPLACE") && why.ends_with(cascades::REMEDY);
+                let is_valid = self.is_calm && !would_cascade && copy.run(&script, None).is_ok();
                 return require(!is_valid, "a write without a conflict is refused");
             }
             result => result?,

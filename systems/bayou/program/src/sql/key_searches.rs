@@ -11,6 +11,8 @@ use super::connection::own;
 use super::fragment::{Fragment, Source};
 use super::table::Table;
 
+const VERBS: [&str; 4] = ["INSERT", "REPLACE", "UPDATE", "DELETE"];
+
 /// A kind of change that fires triggers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
@@ -53,12 +55,25 @@ impl<'a> KeySearches<'a> {
         Ok(tables)
     }
 
-    /// Returns the tables that a statement searches in triggers, which may fire through other
-    /// triggers and the actions of foreign keys.
+    /// Returns the tables that a statement searches in triggers.
     pub fn of_triggers(&self, statement: Fragment<'_>) -> Result<BTreeSet<String>> {
         let mut tables = BTreeSet::new();
+        self.visit_triggers(statement, |part| {
+            tables.extend(self.of_statement(part)?);
+            Ok(())
+        })?;
+        Ok(tables)
+    }
+
+    /// Visits the statements of the triggers that a statement may fire, also through other triggers
+    /// and the actions of foreign keys.
+    pub fn visit_triggers(
+        &self,
+        statement: Fragment<'_>,
+        mut visit: impl FnMut(Fragment<'_>) -> Result<()>,
+    ) -> Result<()> {
         if self.triggers.is_empty() {
-            return Ok(tables);
+            return Ok(());
         }
         let mut pending = events(self.connection, statement)?;
         let mut seen = BTreeSet::new();
@@ -79,12 +94,12 @@ impl<'a> KeySearches<'a> {
                 }
                 let body = all.after(all.after(on).find(&["WHEN", "BEGIN"]));
                 for part in body.split_at_any(&["BEGIN", ";"]) {
-                    tables.extend(self.of_statement(part)?);
+                    visit(part)?;
                     pending.extend(events(self.connection, part)?);
                 }
             }
         }
-        Ok(tables)
+        Ok(())
     }
 
     /// Returns the tables to whose keys a `max` or `DESC` in this text may apply. Any operand may
@@ -123,10 +138,9 @@ impl<'a> KeySearches<'a> {
     }
 }
 
-/// Returns the changes that a statement may make to its own table or view.
-fn events(connection: &Connection, statement: Fragment<'_>) -> Result<Vec<(String, Event)>> {
-    let verb = statement.find(&["INSERT", "REPLACE", "UPDATE", "DELETE"]);
-    let mut rest = statement.after(verb);
+/// Returns the table or view that a statement writes.
+pub fn target(statement: Fragment<'_>) -> Option<String> {
+    let mut rest = statement.after(statement.find(&VERBS));
     if rest.begins_with(&["OR"]) {
         rest = rest.after(rest.start + 1);
     }
@@ -136,19 +150,30 @@ fn events(connection: &Connection, statement: Fragment<'_>) -> Result<Vec<(Strin
     if rest.has_at(rest.start + 1, &["."]) {
         rest = rest.after(rest.start + 1);
     }
-    let Some(table) = rest.tokens().first().map(|it| it.name()) else { return Ok(Vec::new()) };
+    rest.tokens().first().map(|it| it.name())
+}
+
+/// Returns the changes that a statement may make to its own table or view.
+fn events(connection: &Connection, statement: Fragment<'_>) -> Result<Vec<(String, Event)>> {
+    let Some(table) = target(statement) else { return Ok(Vec::new()) };
+    let verb = statement.find(&VERBS);
     let mut events = Vec::new();
     if statement.has_at(verb, &["INSERT", "REPLACE"]) {
         events.push((table.clone(), Event::Insert));
     }
-    let query = "SELECT 1 FROM sqlite_schema
-        WHERE type = 'table' AND lower(name) = ? AND sql LIKE '%conflict%replace%'";
     if statement.find(&["REPLACE", "UPDATE", "DELETE"]) < statement.end
-        || own(connection, query)?.exists([&table])?
+        || replaces_on_conflict(connection, &table)?
     {
         events.push((table, Event::Change));
     }
     Ok(events)
+}
+
+/// Returns whether a constraint of a table may have `ON CONFLICT REPLACE`.
+pub fn replaces_on_conflict(connection: &Connection, table: &str) -> Result<bool> {
+    let query = "SELECT 1 FROM sqlite_schema
+        WHERE type = 'table' AND lower(name) = ? AND sql LIKE '%conflict%replace%'";
+    own(connection, query)?.exists([table])
 }
 
 /// Returns the tables with a foreign key to this one.

@@ -3,6 +3,7 @@
 pub mod acceptance;
 pub mod adoption;
 mod arrivals;
+pub mod cascades;
 mod computed_values;
 pub mod connection;
 #[cfg(test)]

@@ -400,3 +400,33 @@ fn a_conflict_is_announced_unless_its_author_has_seen_it() {
     }
     assert_eq!(it.carry("p", "a").matches("is tentative: conflict").count(), 1);
 }
+
+#[test]
+fn a_replace_that_would_cascade_is_refused() {
+    let it = Workspace::with_writes(&[
+        USERS,
+        "CREATE TABLE inbox (name);
+         CREATE TRIGGER file AFTER INSERT ON inbox
+             BEGIN REPLACE INTO users VALUES (1, new.name); END;
+         CREATE TABLE teams (id INTEGER PRIMARY KEY ON CONFLICT REPLACE);
+         CREATE TABLE seats (team REFERENCES teams ON DELETE SET NULL)",
+    ]);
+    for write in [
+        "REPLACE INTO users VALUES (1, 'b')",
+        "insert or replace into main.\"Users\" VALUES (1, 'b')",
+        "UPDATE OR REPLACE users SET id = 1",
+        "INSERT INTO inbox VALUES ('b')",
+        "INSERT INTO teams VALUES (1)",
+    ] {
+        it.refuses("a", &["write", write], "would run the ON DELETE");
+    }
+    it.write(
+        "a",
+        &[
+            "INSERT INTO users (id) VALUES (1)
+             ON CONFLICT DO UPDATE SET name = replace(name, 'a', 'b')",
+            "INSERT OR ABORT INTO teams VALUES (1); REPLACE INTO posts VALUES (1)",
+        ],
+    );
+    assert_eq!(it.rows("a", &["SELECT name FROM users, posts WHERE id = author"]), "b b");
+}

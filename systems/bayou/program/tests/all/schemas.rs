@@ -153,9 +153,9 @@ fn last_insert_rowid_follows_a_row_that_moves() {
 }
 
 #[test]
-fn fixed_keys_never_move() {
+fn a_new_database_has_fixed_keys_which_never_move() {
     let it = Workspace::empty();
-    it.ok("p", &["create", "--keys=fixed"]);
+    it.ok("p", &["create"]);
     it.write(
         "p",
         &["CREATE TABLE notes (id INTEGER PRIMARY KEY AUTOINCREMENT, text DEFAULT 'd');

@@ -57,7 +57,7 @@ impl Workspace {
     /// Creates the primary `p` with the example's tables, and further replicas.
     pub fn new(others: &[&str]) -> Workspace {
         Workspace::shared(format!("new {others:?}"), |it| {
-            it.ok("p", &["create", "--max-steps=100000"]);
+            it.ok("p", &["create", "--max-steps=100000", "--keys=sequential"]);
             it.ok("p", &["write", "--file", &source("example/rooms.sql")]);
             for name in others {
                 it.ok("p", &["invite", "invitation"]);

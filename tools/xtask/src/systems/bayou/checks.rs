@@ -53,7 +53,8 @@ fn compare(program: &Path) -> Result<()> {
         ensure!(is_alike, "the {view} databases of n{a} and n{b} differ");
         Ok(())
     };
-    bayou(0, &["create"])?;
+    // The reference chooses rowids as SQLite does.
+    bayou(0, &["create", "--keys=sequential"])?;
     let mut writes = vec![(bayou(0, &["write", SCHEMA])?, SCHEMA.to_string())];
     for replica in 1..REPLICAS {
         bayou(replica - 1, &["invite", "invitation"])?;
