@@ -65,7 +65,10 @@ impl Policy {
     }
 }
 
-/// Returns whether two requests with this method have the effect of one (RFC 9110, 9.2.2).
+/// Returns whether a request with this method may run twice.
+///
+/// RFC 9110 also calls PUT and DELETE idempotent, but that holds only while nothing else writes. The
+/// first copy of a DELETE may run late, and remove what its client has created since.
 pub fn is_idempotent(method: &str) -> bool {
-    matches!(method, "GET" | "HEAD" | "PUT" | "DELETE" | "OPTIONS" | "TRACE")
+    matches!(method, "GET" | "HEAD" | "OPTIONS" | "TRACE")
 }

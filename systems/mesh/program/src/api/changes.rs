@@ -10,7 +10,7 @@ use mesh::{MAINTENANCE, NODE, NODE_MAINTENANCE};
 use serde_json::Value;
 
 use super::parameters::Parameters;
-use super::reply::Refusal;
+use super::reply::{OUTCOME_UNKNOWN, Refusal};
 use super::{definition, external, sessions, upgrade};
 use crate::agent::{self, Running};
 
@@ -136,7 +136,7 @@ async fn call(running: &Arc<Running>, command: Command) -> Result<(), Refusal> {
         }
         Reply::Unconfirmed => {
             let why = running.read(|it| it.store_problem().unwrap_or("it is slow").to_string());
-            Err(Refusal(503, format!("{UNCONFIRMED}. The reason: {why}")))
+            Err(Refusal(OUTCOME_UNKNOWN, format!("{UNCONFIRMED}. The reason: {why}")))
         }
     }
 }
@@ -210,7 +210,7 @@ async fn remove(running: &Arc<Running>, name: &str) -> Result<(), Refusal> {
         let own = agent.shared().sessions().filter(|(.., it)| it.node == name && !it.is_external);
         Ok((agent.guard_for_removal(name)?, Vec::from_iter(own.map(|(id, ..)| id.to_string()))))
     })?;
-    if !running.store.remove(name, guard).await.map_err(|why| Refusal(503, why))? {
+    if !running.store.remove(name, guard).await.map_err(|why| Refusal(OUTCOME_UNKNOWN, why))? {
         return Err(Refusal(409, format!("the keys of {name} have just changed")));
     }
     for id in ids {

@@ -70,17 +70,12 @@ pub async fn query(
     mut parameters: Parameters,
 ) -> Result<Reply, Refusal> {
     let options = parameters.read_options()?;
-    let mut query = Query::take(key, options.consistency, &mut parameters)?;
+    let query = Query::take(key, options.consistency, &mut parameters)?;
     parameters.finish()?;
     let needs_quorum = !query.is_stale;
-    let clean = without_extra_slashes(key);
     let answer = async {
-        // Consul redirects to the clean key. Here the other one may exist too, and comes first.
-        let is_missing = clean != key && !query.finds(running, key).await?;
-        if is_missing && query.finds(running, &clean).await? {
-            query.key = &clean;
-        }
-        await_change(running, feeds, &query, &options).await
+        let key = resolve(running, key, query.scope, query.is_stale).await?;
+        await_change(running, feeds, &Query { key: &key, ..query }, &options).await
     };
     let answer = tokio::select! {
         biased;
@@ -95,9 +90,23 @@ pub async fn query(
     Ok(reply::indexed(running, reply, answer.index))
 }
 
-/// Returns a key without leading and repeated slashes.
-fn without_extra_slashes(key: &str) -> String {
-    key.split_inclusive('/').filter(|part| *part != "/").collect()
+/// Returns the key that a path names. As in Consul, `/a//b` names `a/b`. But a transaction can create
+/// a key with extra slashes, and such a key comes first.
+pub async fn resolve(
+    running: &Running,
+    path: &str,
+    scope: Scope,
+    is_stale: bool,
+) -> Result<String, Refusal> {
+    let clean: String = path.split_inclusive('/').filter(|part| *part != "/").collect();
+    if clean == path {
+        return Ok(clean);
+    }
+    let scope = if scope == Scope::One { Scope::One } else { Scope::Names };
+    let request = Request::Read { key: path.into(), scope, is_stale, has_marks: false };
+    let (_, reply) = running.shared.perform(request).await.map_err(Refusal::of_store)?;
+    let exists = matches!(reply, shared::Reply::Entries(_, entries) if !entries.is_empty());
+    Ok(if exists { path.into() } else { clean })
 }
 
 /// Returns the answer once its index is greater than the client's, or the wait is over.
@@ -159,15 +168,6 @@ impl<'a> Query<'a> {
             is_stale: consistency == Consistency::Stale,
             is_pretty: parameters.is_pretty,
         })
-    }
-
-    /// Returns whether it would find an entry with this key in the place of its own.
-    async fn finds(&self, running: &Running, key: &str) -> Result<bool, Refusal> {
-        let scope = if self.scope == Scope::One { Scope::One } else { Scope::Names };
-        let request =
-            Request::Read { key: key.into(), scope, is_stale: self.is_stale, has_marks: false };
-        let (_, reply) = running.shared.perform(request).await.map_err(Refusal::of_store)?;
-        Ok(matches!(reply, shared::Reply::Entries(_, entries) if !entries.is_empty()))
     }
 
     fn render(&self, entries: &[Entry]) -> Option<(&'static str, Bytes)> {

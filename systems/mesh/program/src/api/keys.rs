@@ -6,12 +6,13 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
-use mesh::shared::{self, Entry, Failure, KeyOperation, MAX_OPERATIONS, Request, Verb};
+use mesh::shared::{self, Entry, Failure, KeyOperation, MAX_OPERATIONS, Request, Scope, Verb};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::definition::{self, Fields};
+use super::key_queries;
 use super::parameters::Parameters;
 use super::reply::{self, Refusal, Reply};
 use crate::agent::Running;
@@ -55,7 +56,7 @@ impl Queues {
 pub async fn write(
     running: &Running,
     queues: &Queues,
-    key: &str,
+    path: &str,
     value: Option<Bytes>,
     mut parameters: Parameters,
 ) -> Result<Reply, Refusal> {
@@ -77,10 +78,16 @@ pub async fn write(
         return Err(why.to_string().into());
     }
     let verb = verbs.pop().unwrap_or(if value.is_some() { Verb::Set } else { Verb::Delete });
+    let scope = if verb == Verb::DeleteTree { Scope::Tree } else { Scope::One };
+    let key = key_queries::resolve(running, path, scope, false).await?;
+    // In `$app/$part/`, an empty variable must not delete the whole of `$app/`.
+    if verb == Verb::DeleteTree && key != path && (path.ends_with("//") || key.is_empty()) {
+        return Err(format!("the prefix ends with an empty name: did you mean {key:?}?").into());
+    }
     if key.is_empty() && verb != Verb::DeleteTree {
         return Err("Missing key name".to_string().into());
     }
-    let operation = KeyOperation { verb, key: key.into(), value: value.unwrap_or_default(), flags };
+    let operation = KeyOperation { verb, key, value: value.unwrap_or_default(), flags };
     let failure =
         queues.transact(running, vec![operation]).await?.err().and_then(|mut it| it.pop());
     match failure {

@@ -13,6 +13,9 @@ use crate::agent::Running;
 /// A response. Many can share one body.
 pub type Reply = Response<Full<Bytes>>;
 
+/// The status of a change that the store may or may not have. After 503, nothing has changed.
+pub const OUTCOME_UNKNOWN: u16 = 504;
+
 /// Stands for the status 500 where the request is at fault.
 const OBJECTION: u16 = 0;
 
@@ -40,7 +43,7 @@ impl Refusal {
     /// Returns how it counts in the metrics.
     pub fn outcome(&self) -> Outcome {
         match self.0 {
-            500 | 503 => Outcome::Failed,
+            500 | 503 | OUTCOME_UNKNOWN => Outcome::Failed,
             _ => Outcome::Rejected,
         }
     }

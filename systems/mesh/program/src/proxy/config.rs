@@ -68,7 +68,7 @@ pub struct RouteConfig {
     /// while one end does not read or the instance has failed, and 1h for tcp]
     #[arg(long, value_name = "TIME")]
     pub idle_timeout: Option<Time>,
-    /// How often an idempotent request is retried [default: 2]
+    /// How often a read, such as a GET, is retried [default: 2]
     #[arg(long, value_name = "COUNT")]
     retries: Option<u32>,
     /// The retries that a hundred requests add to the budget [default: 20]

@@ -63,7 +63,7 @@ impl Agent {
     /// Sends a change until the store has confirmed it, and returns the status.
     pub fn put(&self, path: &str, body: Value) -> u16 {
         let send = || self.send(&format!("PUT /v1/agent/{path}"), "", &body.to_string()).0;
-        wait_for(path, || Some(send()).filter(|status| *status != 503))
+        wait_for(path, || Some(send()).filter(|status| ![503, 504].contains(status)))
     }
 
     /// Waits until the instances of `web` are exactly these.
@@ -279,6 +279,8 @@ fn agents_answer_without_their_store_and_fill_an_empty_one_again() {
     let (address, folder) = (store.endpoint(0), tempfile::tempdir().unwrap());
     store.kill_all();
     b.expect("passing", &["x"]);
+    let (status, _, text) = a.send("PUT /v1/agent/service/register", "", r#"{"Name": "late"}"#);
+    assert!(status == 504 && text.contains("has not confirmed"), "{status} {text}");
     let peers = free_ports(1);
     let words = format!(
         "serve --with-parent --node=0 --cluster=1 --members={address}/127.0.0.1:{peers} --data={}",

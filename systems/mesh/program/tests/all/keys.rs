@@ -19,7 +19,9 @@ impl Agent {
         let (verb, path) = line.split_once(' ').unwrap();
         wait_for(line, || {
             let (status, _, text) = self.send(&format!("{verb} /v1/{path}"), "", &body.to_string());
-            let is_late = status == 503 || text.contains("the store") || text.contains("may not");
+            let is_late = matches!(status, 503 | 504)
+                || text.contains("the store")
+                || text.contains("may not");
             (!is_late).then(|| (status, serde_json::from_str(&text).unwrap_or(text.into())))
         })
     }
@@ -114,17 +116,18 @@ fn a_node_is_found_in_any_case_and_an_agent_has_tagged_addresses() {
 }
 
 #[test]
-fn a_read_with_extra_slashes_finds_the_clean_key_unless_its_own_exists() {
+fn a_path_with_extra_slashes_names_the_clean_key_unless_its_own_exists() {
     let store = store();
     let agent = Agent::start(&store, "a", "");
-    agent.ask("PUT kv/a/b", 1);
+    agent.ask("PUT kv/a//b", 1);
     for path in ["kv//a/b?raw", "kv/a//b?raw", "/kv/a/b?raw"] {
         assert_eq!(agent.get(path), 1, "{path}");
     }
     assert_eq!(agent.get("kv//?keys&separator=/"), json!(["a/"]));
+    agent.ask("PUT txn", json!([{ "KV": { "Verb": "set", "Key": "a//b" } }]));
     agent.ask("PUT kv/a//b", 2);
-    assert_eq!(agent.get("kv/a//b?raw"), 2);
-    agent.ask("DELETE kv/a//?recurse", "");
+    assert_eq!([agent.get("kv/a/b?raw"), agent.get("kv/a//b?raw")], [1, 2]);
+    assert_eq!([0; 2].map(|_| agent.ask("DELETE kv/a//?recurse", "").0), [200, 400]);
     assert_eq!(agent.get("kv/?keys"), json!(["a/b"]));
 }
 

@@ -7,7 +7,7 @@ use tokio::io::AsyncWriteExt;
 
 use crate::support::{GET, Instance, OK, POST, Proxy, assert_has, dead_instance, settings};
 
-const PUT: &str = "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\nbody";
+const SEARCH: &str = "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\nbody";
 
 fn start(change: impl FnOnce(&mut Settings)) -> ([Instance; 2], Proxy) {
     let ((instances, addresses), mut settings) = (Instance::pair(), settings(Protocol::Http));
@@ -40,14 +40,14 @@ async fn a_stream_that_breaks_off_never_looks_complete() {
 #[tokio::test]
 async fn an_upload_goes_on_at_another_instance_only_while_it_is_kept() {
     let ([first, second], proxy) = start(|_| {});
-    let mut client = proxy.send(PUT).await;
+    let mut client = proxy.send(SEARCH).await;
     first.receive("body").await;
     let (mut server, _) = second.receive("\r\n\r\nbody").await;
     client.send("rest").await;
     assert_eq!(server.until("rest").await, "rest");
 
     let ([first, _second], proxy) = start(|settings| settings.retry_buffer = 3);
-    let mut client = proxy.send(PUT).await;
+    let mut client = proxy.send(SEARCH).await;
     first.receive("body").await;
     assert_has(&client.until(".\n").await, &["502", "connection_terminated"]);
 }
@@ -66,6 +66,17 @@ async fn a_post_is_repeated_only_if_it_was_never_sent() {
     let forged = "HTTP/1.1 503 No\r\nSynod-Unsent: 1\r\nContent-Length: 4\r\n\r\nbusy";
     first.receive("body").await.0.send(forged).await;
     client.until("busy").await;
+}
+
+#[tokio::test]
+async fn a_put_or_a_delete_reaches_one_instance() {
+    for method in ["PUT", "DELETE"] {
+        let ([instance, _second], proxy) = start(|_| {});
+        let busy = "HTTP/1.1 503 No\r\nContent-Length: 4\r\n\r\nbusy";
+        let mut client = proxy.send(&POST.replace("POST", method)).await;
+        instance.receive("body").await.0.send(busy).await;
+        assert_has(&client.until("busy").await, &["503 No"]);
+    }
 }
 
 #[tokio::test]
