@@ -25,6 +25,7 @@ use spans::responses::{self, Outcome};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
+use crate::disk_limit;
 use crate::refusal::{Refusal, Result};
 
 /// The time that a commit may take. Exporters give up after 10 s, so they can still try elsewhere.
@@ -92,13 +93,15 @@ impl Collector {
     /// Recovers a folder, or creates it. If the disk fails later, `failed` gets the reason.
     pub fn open(
         path: &Path,
-        bounds: Bounds,
+        max_disk_mib: Option<u64>,
         hold: HoldFlag,
         gate: Option<Gate>,
         failed: tokio::sync::mpsc::UnboundedSender<Failure>,
     ) -> std::result::Result<Collector, Failure> {
         check_is_not_foreign(path)?;
         let folder_lock = node::log::lock(path).map_err(|why| Failure::new(why.to_string()))?;
+        let max_disk_mib = max_disk_mib.map_or_else(|| disk_limit::recall(path), Ok)?;
+        let bounds = Bounds::for_disk(max_disk_mib << 20);
         let gate = gate.map(Arc::new);
         let mut folder = DiskFiles::new(path, gate.clone()).for_sole_writer();
         let mut progress = ProgressLine::new();
@@ -119,6 +122,10 @@ impl Collector {
             ),
         })?;
         report_recovery(path, &store);
+        // A collector on a full disk still serves reads.
+        if let Err(why) = disk_limit::remember(path, max_disk_mib) {
+            print_notice(format_args!("the next start needs --max-disk-mib again: {why}"));
+        }
         let mut committer = Committer::new(store);
         let (shared, (queue, waiting)) = (Arc::<Shared>::default(), mpsc::channel());
         *lock(&shared.view) = Arc::new(committer.view());

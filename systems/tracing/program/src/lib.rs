@@ -16,6 +16,7 @@ mod api;
 mod cli;
 mod cluster;
 mod collector;
+mod disk_limit;
 #[doc(hidden)]
 pub mod fuzzing;
 mod http;

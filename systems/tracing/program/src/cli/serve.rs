@@ -11,7 +11,6 @@ use commands::print::{print_notice, print_or_continue};
 use commands::service::hold::HoldFlag;
 use commands::service::lifetime::Lifetime;
 use commands::service::{memory, open_files, preflight};
-use dapper::store::Bounds;
 use node::tls::Credentials;
 use node::{Address, Gate, LimitedPort, Url};
 use serde_json::json;
@@ -22,6 +21,7 @@ use super::flags::Keys;
 use crate::api::Dialect;
 use crate::cluster::{Cluster, PEER_TIMEOUT, Peers};
 use crate::collector::{Collector, check_is_not_foreign, has_segments};
+use crate::disk_limit::LIMITS_MIB;
 use crate::http::{Access, Server};
 use crate::units::now;
 
@@ -101,9 +101,9 @@ pub struct Up {
 #[derive(Args)]
 struct Settings {
     /// The MiB that each collector keeps on disk. It deletes its oldest spans to stay below
-    #[arg(long, value_name = "MIB", default_value_t = 1024,
-        value_parser = value_parser!(u64).range(4..=1 << 20))]
-    max_disk_mib: u64,
+    /// [default: the directory's last limit, or 1024]
+    #[arg(long, value_name = "MIB", value_parser = value_parser!(u64).range(LIMITS_MIB))]
+    max_disk_mib: Option<u64>,
     /// The connections at each port [default: 1024; up to 10000 where `ulimit -n` allows it]
     #[arg(long, value_name = "COUNT",
         value_parser = value_parser!(u32).range(1..=1 << 20))]
@@ -289,12 +289,12 @@ impl Settings {
         for plan in plans {
             let ports = self.open_ports(&plan, &clients)?;
             let Plan { data, peers, access, gate, .. } = plan;
-            let bounds = Bounds::for_disk(self.max_disk_mib << 20);
+            let max_disk_mib = self.max_disk_mib;
             // A large store takes minutes to read, and a signal must not wait for that.
             let (failed, (done, opened)) = (failed.clone(), oneshot::channel());
             let hold = self.hold;
             std::thread::spawn(move || {
-                _ = done.send(Collector::open(&data, bounds, hold, gate, failed));
+                _ = done.send(Collector::open(&data, max_disk_mib, hold, gate, failed));
             });
             let collector = tokio::select! {
                 () = lifetime.until_stop() => return Ok(()),

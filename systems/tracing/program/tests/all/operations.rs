@@ -171,3 +171,20 @@ fn a_backup_of_a_directory_has_its_spans() {
     assert!(empty.run(&format!("restore {}", backup.display())).1.contains("one collector"));
     empty.get("/api/traces/ab").expect(200, "declined");
 }
+
+#[test]
+fn a_start_without_a_limit_keeps_the_last_one_and_deletes_no_spans() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(Server::start(folder.path(), "--max-disk-mib=2048"));
+    let server = Server::start(folder.path(), "");
+    server.get("/metrics").expect(200, &format!("max_disk_bytes {}", 2048_u64 << 20));
+    drop(server);
+
+    let large = tempfile::tempdir().unwrap();
+    let segment = large.path().join(file_name(1));
+    fs::File::create(&segment).unwrap().set_len(1025 << 20).unwrap();
+    let port = testkit::free_ports(1);
+    let (_, said) =
+        run(&format!("serve --data={} --listen=127.0.0.1:{port}", large.path().display()));
+    assert!(said.contains("1025 MiB of spans") && segment.exists(), "{said}");
+}
