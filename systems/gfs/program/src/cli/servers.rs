@@ -48,6 +48,9 @@ pub struct Drain {
     /// Start the drain, and do not wait for its end
     #[arg(long, conflicts_with = "cancel")]
     no_wait: bool,
+    /// Go ahead although fewer than three servers remain, so that chunks have fewer replicas
+    #[arg(long, conflicts_with = "cancel")]
+    accept_fewer_replicas: bool,
     #[command(flatten)]
     format: Format,
 }
@@ -99,14 +102,14 @@ impl Drain {
         if others == 0 && !self.cancel {
             return refuse("no other server could take its chunks. Let a node join first");
         }
-        client.drain(node, !self.cancel)?;
-        if others < USUAL_REPLICATION && !self.cancel {
-            print_notice(format_args!(
-                "a chunk with more than {} has nowhere to go, because so few servers remain. The \
-                 chunk has fewer until a node joins",
+        if others < USUAL_REPLICATION && !self.cancel && !self.accept_fewer_replicas {
+            return refuse(format!(
+                "a chunk could keep only {}, because so few servers would remain. Let a node \
+                 join first, or add --accept-fewer-replicas",
                 count(others, "replica")
             ));
         }
+        client.drain(node, !self.cancel)?;
         let (state, text) = if self.cancel {
             ("serving", format!("n{node} takes chunks again."))
         } else if self.no_wait {

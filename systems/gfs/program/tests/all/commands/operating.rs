@@ -45,7 +45,9 @@ fn a_node_joins_and_another_is_drained_and_removed() {
     let it = Shell::new(3);
     let (client, bytes) = (it.client(), noise(6 * CHUNK));
     client.write("/file", &bytes, SMALL_CHUNKS).unwrap();
-    assert!(it.ok("drain n2 --no-wait").contains("more than 2 replicas has nowhere to go"));
+    it.refuses("drain n2 --no-wait", "could keep only 2 replicas");
+    assert!(!it.ok("servers").contains("drain"));
+    it.ok("drain n2 --no-wait --accept-fewer-replicas");
     it.ok("drain n2 --cancel");
     let (port, peer) = (free_ports(1), it.cluster.peer_endpoint(0));
     let words = format!(
@@ -106,8 +108,8 @@ fn a_member_takes_chunks_again_after_its_removal_is_refused() {
 fn the_last_member_that_takes_chunks_is_not_removed() {
     let it = Shell::new(3);
     wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);
-    it.ok("drain n0 --no-wait");
-    it.ok("drain n1 --no-wait");
+    it.ok("drain n0 --no-wait --accept-fewer-replicas");
+    it.ok("drain n1 --no-wait --accept-fewer-replicas");
     let (code, text) = it.run(&format!("members {} --remove n2", it.cluster.peer_endpoint(0)));
     assert!(code == 2 && text.contains("all other servers are being drained"), "{text}");
     assert_eq!(it.ok("servers").matches(" up ").count(), 1);
