@@ -111,12 +111,15 @@ impl Namespace {
             }
             let found = self.open_in(view, self.look_up_in(view, &directory, &name)?)?;
             match found.special().and_then(Special::target) {
-                // Only the client knows what an absolute target means.
-                Some(target) if target.starts_with('/') || followed == MAX_FOLLOWED => {
-                    return Err(Error::NotDirectory);
-                }
-                Some(target) => {
+                Some(_) if followed == MAX_FOLLOWED => return Err(Error::NotDirectory),
+                Some(mut target) => {
                     followed += 1;
+                    if target.starts_with('/') {
+                        let inside = target.strip_prefix(scope.top.trim_end_matches('/'));
+                        let inside = inside.filter(|it| it.is_empty() || it.starts_with('/'));
+                        target = inside.ok_or(Error::Denied)?;
+                        directory = self.inode(view.top);
+                    }
                     rest.extend(target.rsplit('/').map(String::from));
                 }
                 None => directory = found,

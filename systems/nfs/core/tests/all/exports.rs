@@ -76,16 +76,23 @@ fn a_client_writes_only_if_the_rule_of_linux_and_its_smallest_network_allow_it()
 #[test]
 fn no_path_link_or_made_up_handle_leaves_an_export() {
     let mut it = exporting("/data *(rw)\n/secret 10.0.0.1(rw)");
-    for (path, target) in
-        [("/data/up", "../secret"), ("/data/down", "inner"), ("/data/loop", "loop")]
-    {
+    for (path, target) in [
+        ("/data/up", "../secret"),
+        ("/data/down", "inner"),
+        ("/data/loop", "loop"),
+        ("/data/inner/absolute", "/data/down"),
+        ("/data/beside", "/database"),
+        ("/data/around", "/data/../secret"),
+    ] {
         it.volume.apply(Command::new(path, Change::MakeSpecial(Special::Symlink(target.into()))));
     }
     let data = mount(&mut it, "/data/").unwrap();
-    assert_eq!(
-        mount(&mut it, "/data/down").unwrap(),
-        look_up(&mut it, place(&data, "inner")).unwrap().0
-    );
+    let inner = look_up(&mut it, place(&data, "inner")).unwrap().0;
+    for path in ["/data/down", "/data/inner/absolute"] {
+        assert_eq!(mount(&mut it, path), Ok(inner.clone()), "{path}");
+    }
+    assert_eq!(mount(&mut it, "/data/beside"), Err(Status::Denied));
+    assert!(mount(&mut it, "/data/around").is_err());
     assert_eq!(look_up(&mut it, place(&data, "..")).unwrap().0, data);
     for path in ["/", "/database", "/secret", "/data/../secret", "/data/up", "/data/loop"] {
         assert!(mount(&mut it, path).is_err(), "{path}");

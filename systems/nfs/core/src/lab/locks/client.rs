@@ -30,6 +30,8 @@ const CALLS_PER_START: u32 = 100_000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Client {
+    /// Its number among the clients.
+    machine: u16,
     gateways: u16,
     /// The gateway that it calls, counted from 0.
     gateway: u16,
@@ -57,8 +59,8 @@ pub struct Client {
 }
 
 impl Client {
-    pub fn new(gateways: u16, gateway: u16, mutant: Option<Mutant>) -> Client {
-        Client { gateways, gateway, mutant, ..Client::default() }
+    pub fn new(gateways: u16, machine: u16, mutant: Option<Mutant>) -> Client {
+        Client { machine, gateways, gateway: machine % gateways, mutant, ..Client::default() }
     }
 
     pub fn is_inside(&self) -> bool {
@@ -333,7 +335,7 @@ impl Client {
                 bytes(&nlm::LockArguments { cookie, waits, is_exclusive, lock, reclaims, boot })
             }
             (Step::NlmUnlock, _) => bytes(&nlm::UnlockArguments { cookie, lock }),
-            (_, None) => compound(&[exchange_id(&format!("host{}", self.deaths), boot.into())]),
+            (_, None) => compound(&[exchange_id(&format!("host{}", self.deaths), self.verifier())]),
             (_, Some(session)) => {
                 self.sequence += 1;
                 let operations = if is_of_reader(step) {
@@ -346,6 +348,12 @@ impl Client {
             }
         };
         self.send(step, arguments, out);
+    }
+
+    /// Returns the number of this start, which on Linux is its time in nanoseconds. The lab's hosts
+    /// share their names. With the same verifier too, they would be one client (RFC 8881 §2.4).
+    fn verifier(&self) -> u64 {
+        u64::from(self.machine) << u32::BITS | u64::from(self.starts)
     }
 
     fn operation(&self, step: Step, range: v4::Range, is_exclusive: bool) -> Operation {

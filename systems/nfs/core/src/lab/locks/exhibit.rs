@@ -46,7 +46,7 @@ impl Exhibit for Node {
         let role = match client(lab.nodes, me) {
             _ if me == GFS => Role::Master(Master::new(lab.mutant).into()),
             None => Role::Gateway(Host::new(0, lab.own.max_entries).into()),
-            Some(index) => Role::Client(Client::new(gateways, index % gateways, lab.mutant).into()),
+            Some(index) => Role::Client(Client::new(gateways, index, lab.mutant).into()),
         };
         Node { me, role, journal: Vec::new() }
     }
