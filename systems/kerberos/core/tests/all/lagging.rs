@@ -88,7 +88,7 @@ fn a_change_holds_at_once_at_a_node_that_lags() {
             code::CLIENT_REVOKED,
         ),
         (
-            |site| (0..5).for_each(|_| _ = site.log_in("alice", "guess", TICKETS)),
+            |site| (0..10).for_each(|_| _ = site.log_in("alice", "guess", TICKETS)),
             code::CLIENT_REVOKED,
         ),
     ];
@@ -104,7 +104,7 @@ fn a_change_holds_at_once_at_a_node_that_lags() {
 #[test]
 fn a_node_that_lags_refuses_no_valid_login_and_counts_none_as_wrong() {
     let site = &mut Site::new();
-    (0..5).for_each(|_| assert!(site.log_in("mallory", "guess", TICKETS).is_err()));
+    (0..10).for_each(|_| assert!(site.log_in("mallory", "guess", TICKETS).is_err()));
     limit_guesses(site, 1);
     let replica = &site.centre.database.clone();
     site.add("carol");

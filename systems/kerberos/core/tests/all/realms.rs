@@ -209,7 +209,7 @@ fn armor_binds_the_request_and_its_wrong_passwords_count() {
     assert!(kerberos::client::decode_reply(&site.send(&login.encode_as(tag::AS_REQ))).is_some());
     login.body = Encoded(site.client("alice").body("bob").encode().into());
     assert_eq!(error(&site.send(&login.encode_as(tag::AS_REQ))).code, code::MODIFIED);
-    for _ in 0..5 {
+    for _ in 0..10 {
         let guess = armored_login(site, "guess").encode_as(tag::AS_REQ);
         assert_eq!(error(&site.send(&guess)).code, code::PREAUTH_FAILED);
     }
