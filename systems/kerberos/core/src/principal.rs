@@ -105,7 +105,7 @@ pub fn is_reserved(realm: &str, name: &str) -> bool {
 /// host, as `HTTP/www` does.
 pub(crate) fn is_name_of_user(name: &str) -> bool {
     match name.split_once('/') {
-        Some((_, instance)) => ["admin", "root"].contains(&instance) && !is_built_in(name),
+        Some((_, instance)) => ["admin", "root"].contains(&instance),
         None => true,
     }
 }

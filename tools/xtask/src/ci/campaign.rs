@@ -7,11 +7,12 @@ use anyhow::{Result, ensure};
 use crate::process::{Run, command};
 use crate::workspace::root;
 
-/// Commands that must succeed. The step `json` runs `chaos --resize`.
+/// Commands that must succeed.
 const COMMANDS: &[&str] = &[
     "check two-phase-spec --size 5",
     "run ricart-agrawala --requests 20",
     "chaos --incidents",
+    "chaos --resize",
     "maelstrom glomers 3d 3e 5b 6c --seconds 5 --recovery 2",
 ];
 

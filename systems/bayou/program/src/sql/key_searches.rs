@@ -161,19 +161,14 @@ fn events(connection: &Connection, statement: Fragment<'_>) -> Result<Vec<(Strin
     if statement.has_at(verb, &["INSERT", "REPLACE"]) {
         events.push((table.clone(), Event::Insert));
     }
+    let query = "SELECT 1 FROM sqlite_schema
+        WHERE type = 'table' AND lower(name) = ? AND sql LIKE '%conflict%replace%'";
     if statement.find(&["REPLACE", "UPDATE", "DELETE"]) < statement.end
-        || replaces_on_conflict(connection, &table)?
+        || own(connection, query)?.exists([&table])?
     {
         events.push((table, Event::Change));
     }
     Ok(events)
-}
-
-/// Returns whether a constraint of a table may have `ON CONFLICT REPLACE`.
-pub fn replaces_on_conflict(connection: &Connection, table: &str) -> Result<bool> {
-    let query = "SELECT 1 FROM sqlite_schema
-        WHERE type = 'table' AND lower(name) = ? AND sql LIKE '%conflict%replace%'";
-    own(connection, query)?.exists([table])
 }
 
 /// Returns the tables with a foreign key to this one.

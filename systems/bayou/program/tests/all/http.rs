@@ -56,7 +56,7 @@ fn applications_write_and_read_with_a_session() {
     assert_eq!(table["rows"], json!([[10, "Budget", { "base64": "AA==" }]]));
     let ask = format!("GET /writes/{}", fate["write"].as_str().unwrap());
     assert!(call(&other, &ask, "", "").1.contains("\"committed\""));
-    assert!(call(&other, "GET /metrics", "", "").1.contains("synod_bayou_commit 4"));
+    assert!(call(&other, "GET /metrics", "", "").1.contains("synod_bayou_commit 5"));
     assert!(call(&other, "GET /", "", "").1.contains("<td>applied"));
     assert_eq!(call(&other, "POST /write", "", r#"{"updates": ""}"#).0, 400);
     assert_eq!(call(&other, "GET /status", "Origin: http://example.org", "").0, 403);

@@ -408,7 +408,11 @@ fn a_replace_that_would_cascade_is_refused() {
         "CREATE TABLE inbox (name);
          CREATE TRIGGER file AFTER INSERT ON inbox
              BEGIN REPLACE INTO users VALUES (1, new.name); END;
-         CREATE TABLE teams (id INTEGER PRIMARY KEY ON CONFLICT REPLACE);
+         CREATE TABLE guests (name);
+         CREATE TRIGGER admit AFTER INSERT ON guests BEGIN INSERT INTO users VALUES (1, 'g'); END;
+         CREATE TABLE rooms (id INTEGER PRIMARY KEY, name NOT NULL ON CONFLICT REPLACE DEFAULT '');
+         CREATE TABLE beds (room REFERENCES rooms ON DELETE CASCADE);
+         CREATE TABLE teams (id INTEGER PRIMARY KEY ON CONFLICT REPLACE, name UNIQUE);
          CREATE TABLE seats (team REFERENCES teams ON DELETE SET NULL)",
     ]);
     for write in [
@@ -416,7 +420,9 @@ fn a_replace_that_would_cascade_is_refused() {
         "insert or replace into main.\"Users\" VALUES (1, 'b')",
         "UPDATE OR REPLACE users SET id = 1",
         "INSERT INTO inbox VALUES ('b')",
-        "INSERT INTO teams VALUES (1)",
+        "REPLACE INTO guests VALUES ('b')",
+        "INSERT INTO teams VALUES (1, 'a')",
+        "INSERT INTO teams VALUES (1, 'a') ON CONFLICT (name) DO NOTHING",
     ] {
         it.refuses("a", &["write", write], "would run the ON DELETE");
     }
@@ -425,7 +431,8 @@ fn a_replace_that_would_cascade_is_refused() {
         &[
             "INSERT INTO users (id) VALUES (1)
              ON CONFLICT DO UPDATE SET name = replace(name, 'a', 'b')",
-            "INSERT OR ABORT INTO teams VALUES (1); REPLACE INTO posts VALUES (1)",
+            "INSERT OR ABORT INTO teams VALUES (1, 'a'); REPLACE INTO posts VALUES (1)",
+            "INSERT INTO rooms VALUES (1, NULL)",
         ],
     );
     assert_eq!(it.rows("a", &["SELECT name FROM users, posts WHERE id = author"]), "b b");

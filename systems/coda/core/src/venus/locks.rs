@@ -194,13 +194,16 @@ impl Locks {
     /// Asks for a lock on a name that has no file yet. Returns the id that stands for it.
     ///
     /// # Errors
-    /// Fails as [`Locks::request`] does.
+    /// Fails if half of all claims are in use. The others are left to the locks of programs.
     pub fn request_name<F: Files>(
         &mut self,
         venus: &Venus<F>,
         link: &Link,
         lock: Lock,
     ) -> Result<Id, Error> {
+        if self.files.len() >= MAX_CLAIMS / 2 {
+            return Err(Error::NoSpace);
+        }
         let name = crc32c::crc32c(&venus.names().path(link));
         let id = Id::spare(name.into());
         self.request(venus, id, lock)?;

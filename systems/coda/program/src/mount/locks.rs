@@ -133,6 +133,7 @@ pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errn
     let lock = describe(FileHandle(0), LockOwner(0), [0, u64::MAX], LockType::Write, 0);
     let (began, mut shared) = (Instant::now(), client.lock());
     let mut requested = None;
+    let mut last_progress = began;
     shared.locks.waiters += 1;
     let result = loop {
         // The kernel has locked the directory, so it cannot take the invalidations of a pull now.
@@ -141,23 +142,28 @@ pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errn
         if venus.names().lookup(link).is_some() {
             break Err(Errno::EEXIST);
         }
+        let outage = outage.as_ref().filter(|it| it.since.elapsed() >= PATIENCE);
         // The servers may grant claims while the log cannot be sent, as when GFS is down.
-        if moment.is_offline || outage.as_ref().is_some_and(|it| it.since.elapsed() >= PATIENCE) {
+        if moment.is_offline || outage.is_some_and(|it| !it.is_of_download) {
             break if locks.is_strict { Err(Errno::ENETDOWN) } else { Ok(()) };
         }
         // The table is full while thousands of earlier names wait for the log.
-        if requested.is_none() {
-            requested = locks.table.request_name(venus, link, lock).ok();
+        if requested.is_none()
+            && let Ok(id) = locks.table.request_name(venus, link, lock)
+        {
+            requested = Some(id);
             client.notify();
         }
-        if let Some(id) = requested
-            && locks.table.judge(venus, id, lock, moment) == Verdict::Free
-        {
+        let verdict = requested.map(|id| locks.table.judge(venus, id, lock, moment));
+        if let (Some(id), Some(Verdict::Free)) = (requested, verdict) {
             locks.table.grant(id, lock, moment.now);
             break Ok(());
         }
-        // A dead holder loses its claim with its lease. This client's own log needs no limit.
-        if began.elapsed() > Duration::from_millis(LEASE) + PATIENCE && venus.is_clean() {
+        // A dead holder loses its claim with its lease. This client's own transfers need no limit.
+        let is_refusal = locks.failure.as_ref().is_some_and(|it| it.is_refusal);
+        if verdict != Some(Verdict::Refused) && outage.is_none() && !is_refusal {
+            last_progress = Instant::now();
+        } else if last_progress.elapsed() > Duration::from_millis(LEASE) + PATIENCE {
             break Err(Errno::ENOLCK);
         }
         shared = client.wait(shared, WAIT_TICK);

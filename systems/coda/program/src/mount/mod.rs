@@ -76,8 +76,8 @@ pub struct MountCommand {
     /// Make every close wait for the disk, and for the servers while they can be reached, as fsync does
     #[arg(long)]
     write_through: bool,
-    /// Offline, refuse O_EXCL, mkdir, new links and all locks, even after `disconnect` [default: they
-    /// exclude only local programs then, and locks need `disconnect`]
+    /// Offline, refuse O_EXCL, mkdir, new links, mv and all locks, even after `disconnect` [default:
+    /// they exclude only local programs then, and locks need `disconnect`]
     #[arg(long)]
     strict_locks: bool,
     /// Serve /metrics, /health, /livez and /readyz at this address, which has no login

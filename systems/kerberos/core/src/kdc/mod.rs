@@ -171,7 +171,7 @@ enum Stage {
 }
 
 impl Policy {
-    /// A day, a week, five guesses in five minutes, and what one Ethernet frame holds.
+    /// A day, a week, ten guesses in five minutes, and what one Ethernet frame holds.
     pub const USUAL: Policy = Policy {
         max_life: 86_400,
         max_renewable_life: 7 * 86_400,

@@ -3,7 +3,7 @@
 use gss::{Refusal, code, require};
 
 use crate::account::{Account, SERVICE_STRING, attribute};
-use crate::principal::{IMPORTED, Principal, is_name_of_user};
+use crate::principal::{IMPORTED, Principal, is_built_in, is_name_of_user};
 
 /// The string with which a service demands indicators of strong logins. This KDC issues none.
 const REQUIRED_INDICATORS: &str = "require_auth";
@@ -43,10 +43,11 @@ pub fn check_key_of_service(
     let text = "this principal only logs in, and is no service";
     require(!service.rights.is_login_only, code::MUST_USE_USER2USER, text)?;
     // A dump of MIT's does not say whether keys are random.
-    let may_have_password = service.has_password || service.id == IMPORTED;
-    let is_user =
-        may_have_password && is_name_of_user(name) && !account.strings.contains_key(SERVICE_STRING);
-    let text =
-        "this principal is a user. `synod-kerberos modify --service true` makes it a service";
-    require(!is_user, code::MUST_USE_USER2USER, text)
+    let may_have_password =
+        service.has_password || (service.id == IMPORTED && is_name_of_user(name));
+    // The keys of a trust always come from a password.
+    let is_service = is_built_in(name)
+        || account.strings.get(SERVICE_STRING).is_some_and(|value| value == "true");
+    let text = "this principal has a password, and is no service: see `synod-kerberos modify -h`";
+    require(is_service || !may_have_password, code::MUST_USE_USER2USER, text)
 }

@@ -66,7 +66,7 @@ fn ten_guesses_lock_a_principal_for_five_minutes_at_every_node() {
 #[test]
 fn a_lock_from_a_backup_does_not_last() {
     let mut site = Site::new();
-    (0..5).for_each(|_| assert!(log_in(&mut site, 0, "guess").is_some()));
+    (0..10).for_each(|_| assert!(log_in(&mut site, 0, "guess").is_some()));
     let Ok(Response::Page(page, ..)) = site.administer(Request::Backup(String::new())) else {
         panic!("The backup has a page.")
     };

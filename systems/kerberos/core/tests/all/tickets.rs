@@ -230,20 +230,22 @@ fn a_service_ticket_that_only_names_its_client_is_not_exchanged() {
 }
 
 #[test]
-fn no_ticket_is_in_the_key_of_a_users_password_unless_the_user_is_made_a_service() {
+fn no_ticket_is_in_the_key_of_a_password_unless_its_principal_is_made_a_service() {
     let mut site = Site::new();
     let tickets = site.log_in_with(|_| {}).unwrap();
     let errors = |site: &mut Site, name| {
         [site.ask(name, &tickets, |_| {}).err(), site.log_in("alice", "alice", name).err()]
     };
-    for (name, is_user) in [("carol", true), ("carol/admin", true), ("HTTP/www", false)] {
+    for name in ["carol", "carol/laptop", "HTTP/www.example.org"] {
         site.add(name);
         assert_eq!(errors(&mut site, name), [None; 2], "{name} has random keys");
         let password = NewKeys { has_password: true, ..new_keys("secret") };
         site.administer(Request::SetKeys(name.into(), password)).unwrap();
-        let refusal = is_user.then_some(code::MUST_USE_USER2USER);
+        let refusal = Some(code::MUST_USE_USER2USER);
         assert_eq!(errors(&mut site, name), [refusal; 2], "{name}");
-        site.modify(name, |it| it.string = Some((SERVICE_STRING.into(), Some("true".into()))));
-        assert_eq!(errors(&mut site, name), [None; 2], "{name} is a service");
+        for (value, error) in [("false", refusal), ("true", None)] {
+            site.modify(name, |it| it.string = Some((SERVICE_STRING.into(), Some(value.into()))));
+            assert_eq!(errors(&mut site, name), [error; 2], "{name} with {value}");
+        }
     }
 }

@@ -8,7 +8,9 @@ use commands::failure::Failure;
 use commands::file;
 use commands::print::{check_output, print_json, print_line};
 use commands::report::Format;
-use kerberos::account::attribute::{DISALLOW_ALL_TIX, OK_TO_AUTH_AS_DELEGATE, REQUIRES_PWCHANGE};
+use kerberos::account::attribute::{
+    DISALLOW_ALL_TIX, DISALLOW_SVR, OK_TO_AUTH_AS_DELEGATE, REQUIRES_PWCHANGE,
+};
 use kerberos::account::{Modification, SERVICE_STRING};
 use kerberos::admin::{Description, NewKeys, Request, Response};
 use kerberos::crypto::KeyKind;
@@ -57,7 +59,7 @@ pub struct Add {
     /// Let it manage all principals
     #[arg(long)]
     admin: bool,
-    /// Issue no tickets for it as a service [default: if it has a password, and no host in its name]
+    /// Issue no tickets for it as a service [default: if it has a password]
     #[arg(long)]
     login_only: bool,
     #[command(flatten)]
@@ -101,7 +103,7 @@ struct Settings {
     /// Whether it may manage all principals
     #[arg(long, value_name = "BOOL")]
     admin: Option<bool>,
-    /// Whether this user is a service too. Any other user can then guess its password offline
+    /// Whether users get tickets for it. If it has a password, they can then guess that offline
     #[arg(long, value_name = "BOOL")]
     service: Option<bool>,
     /// The services at which it may act for its own clients (S4U2Proxy), or an empty list
@@ -223,6 +225,7 @@ impl Modify {
             let mut change = Modification::default();
             for (wish, attribute) in [
                 (settings.disabled, DISALLOW_ALL_TIX),
+                (settings.service.map(|is_service| !is_service), DISALLOW_SVR),
                 (settings.needs_new_password, REQUIRES_PWCHANGE),
                 (settings.delegate_for_anybody, OK_TO_AUTH_AS_DELEGATE),
             ] {

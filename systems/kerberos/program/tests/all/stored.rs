@@ -74,7 +74,7 @@ fn a_node_serves_the_log_of_format_4() {
     let site = start("v4", |_| true);
     assert_has_the_sample(&site);
     assert_eq!(site.log_in(0, "frank", key("frank", "sixth")).err(), Some(code::CLIENT_REVOKED));
-    for _ in 0..5 {
+    for _ in 0..10 {
         assert_eq!(
             site.log_in(0, "grace", key("grace", "guess")).err(),
             Some(code::PREAUTH_FAILED)

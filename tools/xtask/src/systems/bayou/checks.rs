@@ -29,7 +29,7 @@ const SCHEMA: &str = "
 
 /// The effect of each depends on the writes before it. `#` stands for a small number.
 const UPDATES: [&str; 5] = [
-    "REPLACE INTO rooms (name, seats) VALUES ('r#', #.5)",
+    "DELETE FROM rooms WHERE name = 'r#'; INSERT INTO rooms (name, seats) VALUES ('r#', #.5)",
     "INSERT INTO meetings SELECT max(id), x'0#' FROM rooms",
     "INSERT INTO tags VALUES (#, 1) ON CONFLICT DO UPDATE SET uses = uses * 3 + #",
     "UPDATE rooms SET seats = seats * 2 + (SELECT count(*) FROM meetings)",

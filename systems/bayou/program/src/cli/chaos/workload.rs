@@ -21,9 +21,12 @@ pub const SCHEMA: &str = "
 pub fn draw(random: &mut Random) -> String {
     let (name, n) = (["a", "b", "c", "A", "B"][random.below(5) as usize], random.below(6));
     match random.below(40) {
-        0..=4 => format!("REPLACE INTO rooms (name, seats) VALUES ('{name}', {n})"),
+        0..=4 => format!(
+            "DELETE FROM rooms WHERE name = '{name}';
+             INSERT INTO rooms (name, seats) VALUES ('{name}', {n})"
+        ),
         5..=7 => format!("INSERT OR IGNORE INTO rooms (name) VALUES ('{name}')"),
-        8..=10 => format!("UPDATE OR REPLACE rooms SET id = id + {n} WHERE name = '{name}'"),
+        8..=10 => format!("UPDATE OR IGNORE rooms SET id = id + {n} WHERE name = '{name}'"),
         11..=12 => format!("DELETE FROM rooms WHERE name = '{name}'"),
         13..=20 => format!("INSERT INTO meetings SELECT id, {n}, x'00ff' FROM rooms LIMIT 1"),
         21..=23 => format!("UPDATE OR IGNORE meetings SET hour = (hour + {n}) % 7"),
