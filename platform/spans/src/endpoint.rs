@@ -4,6 +4,7 @@ use std::error::Error;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use grpc::headers::read_status;
@@ -17,6 +18,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::rustls::ClientConfig;
 
 use crate::otlp;
+use crate::throttling::requested_pause;
 
 const HTTP_PATH: &str = "/v1/traces";
 const GRPC_PATH: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
@@ -36,7 +38,18 @@ const GRPC_RETRIES: [Code; 6] = {
     [Cancelled, DeadlineExceeded, Aborted, OutOfRange, Unavailable, DataLoss]
 };
 
-type Failure = Box<dyn Error + Send + Sync>;
+/// An attempt that may be repeated.
+pub(crate) struct Failure {
+    pub why: String,
+    /// The pause that the collector has asked for.
+    pub pause: Option<Duration>,
+}
+
+impl<E: Into<Box<dyn Error + Send + Sync>>> From<E> for Failure {
+    fn from(error: E) -> Failure {
+        Failure { why: error.into().to_string(), pause: None }
+    }
+}
 
 /// The result of a request. It is an error only if another attempt may succeed.
 type Outcome = Result<Option<Rejection>, Failure>;
@@ -131,11 +144,11 @@ impl Endpoint {
         let request = request.body(Full::new(Bytes::copy_from_slice(message)))?;
         let (head, body) = sender.send_request(request).await?.into_parts();
         if !head.status.is_success() {
-            return refuse_request(head.status);
+            return refuse_request(head.status, requested_pause(&head.headers));
         }
         // A server that has only gRPC may answer with its own status, and 200.
         if let Some(Err(error)) = read_status(&head.headers) {
-            return refuse_call(error);
+            return refuse_call(error, requested_pause(&head.headers));
         }
         Ok(partial_success(&Limited::new(body, MAX_RESPONSE).collect().await?.to_bytes()))
     }
@@ -152,11 +165,14 @@ impl Endpoint {
         let (sender, driver) = client::open(stream, &client::settings(), None).await?;
         tokio::spawn(driver);
         let responses = client::call(sender, url, headers.clone(), message).await?;
+        let pause = requested_pause(&responses.headers);
         if !responses.status.is_success() {
-            return refuse_request(responses.status);
+            return refuse_request(responses.status, pause);
         }
-        let message = responses.into_message(MAX_RESPONSE).await;
-        message.map_or_else(refuse_call, |it| Ok(partial_success(&it.unwrap_or_default())))
+        match responses.into_message(MAX_RESPONSE).await {
+            Ok(message) => Ok(partial_success(&message.unwrap_or_default())),
+            Err(error) => refuse_call(error, pause),
+        }
     }
 
     async fn connect(&self, tls: Option<&TlsSource>) -> Result<Box<dyn Transport>, Failure> {
@@ -172,15 +188,17 @@ impl Endpoint {
     }
 }
 
-fn refuse_request(status: StatusCode) -> Outcome {
-    refuse(format!("it has answered {status}"), HTTP_RETRIES.contains(&status.as_u16()))
+fn refuse_request(status: StatusCode, pause: Option<Duration>) -> Outcome {
+    refuse(format!("it has answered {status}"), HTTP_RETRIES.contains(&status.as_u16()), pause)
 }
 
-fn refuse_call(error: grpc::Error) -> Outcome {
+fn refuse_call(error: grpc::Error, pause: Option<Duration>) -> Outcome {
     match error {
         grpc::Error::Status(code, _) => {
             let why = format!("it has answered with gRPC's status \"{}\"", code as u8);
-            refuse(why, GRPC_RETRIES.contains(&code))
+            // Only its pause shows that a collector expects to have room again.
+            let will_recover = code == Code::ResourceExhausted && pause.is_some();
+            refuse(why, GRPC_RETRIES.contains(&code) || will_recover, pause)
         }
         grpc::Error::NoStatus(_) => Err("it has answered without a status of gRPC".into()),
         grpc::Error::Transport(error) => Err(error.into()),
@@ -188,8 +206,8 @@ fn refuse_call(error: grpc::Error) -> Outcome {
     }
 }
 
-fn refuse(why: String, may_retry: bool) -> Outcome {
-    if may_retry { Err(why.into()) } else { Ok(Some(Rejection { count: None, why })) }
+fn refuse(why: String, may_retry: bool, pause: Option<Duration>) -> Outcome {
+    if may_retry { Err(Failure { why, pause }) } else { Ok(Some(Rejection { count: None, why })) }
 }
 
 fn partial_success(response: &[u8]) -> Option<Rejection> {

@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use hyper::HeaderMap;
+use net::Backoff;
 use tokio::runtime::{Builder, Runtime};
 use tokio_rustls::rustls::ClientConfig;
 
-use crate::endpoint::{Endpoint, Rejection, TlsSource};
+use crate::endpoint::{Endpoint, Failure, Rejection, TlsSource};
 use crate::mutex::lock;
 use crate::record::{Record, Value};
 use crate::sampling::{Rate, is_exporting, set_rate};
@@ -28,8 +29,11 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The time that a collector has for a request.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The attempts to send a batch, one in each interval. They outlast a collector's restart.
-const MAX_ATTEMPTS: u32 = 10;
+/// The attempts to send a batch. With the pauses between them, they outlast a collector's restart.
+const MAX_ATTEMPTS: u32 = 6;
+
+/// The pauses after failures in a row.
+const BACKOFF: Backoff = Backoff::new(INTERVAL, Duration::from_secs(30));
 
 /// The time for which a process that stops waits for the collector.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -108,12 +112,22 @@ impl Exporter {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (quiet_until, batch) = (Instant::now(), Vec::new());
         let headers = headers::from_environment()?;
-        let mut uploads =
-            Uploads { endpoint, tls, headers, resource, runtime, batch, attempts: 0, quiet_until };
+        let mut uploads = Uploads {
+            endpoint,
+            tls,
+            headers,
+            resource,
+            runtime,
+            batch,
+            attempts: 0,
+            backoff: BACKOFF,
+            quiet_until,
+        };
         let ((stop, stopping), (end, ended)) = (mpsc::channel(), mpsc::channel());
         thread::Builder::new().name("spans".into()).spawn(move || {
-            while stopping.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                uploads.send_all();
+            let mut pause = INTERVAL;
+            while stopping.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
+                pause = uploads.send_all();
             }
             uploads.send_all();
             drop(end);
@@ -157,12 +171,13 @@ struct Uploads {
     /// The spans that are being sent, and how often that has failed.
     batch: Vec<Record>,
     attempts: u32,
+    backoff: Backoff,
     quiet_until: Instant,
 }
 
 impl Uploads {
-    /// Sends batches until one fails or is not full.
-    fn send_all(&mut self) {
+    /// Sends batches until one fails or is not full. Returns the pause until the next one.
+    fn send_all(&mut self) -> Duration {
         loop {
             let mut queue = lock(&QUEUE);
             let count = queue.len().min(MAX_BATCH - self.batch.len());
@@ -170,36 +185,38 @@ impl Uploads {
             drop(queue);
             let count = self.batch.len();
             if count == 0 {
-                return;
+                return INTERVAL;
             }
             match self.post() {
-                Err(why) => return self.note_failure(&why),
+                Err(failure) => return self.note_failure(&failure),
                 Ok(None) => self.end_batch(0),
                 Ok(Some(Rejection { count, why })) => {
                     self.end_batch(count.unwrap_or(u64::MAX));
                     self.warn(&why);
                 }
             }
+            self.backoff.reset();
             if count < MAX_BATCH {
-                return;
+                return INTERVAL;
             }
         }
     }
 
-    fn post(&self) -> Result<Option<Rejection>, String> {
+    fn post(&self) -> Result<Option<Rejection>, Failure> {
         let message = otlp::encode(&self.resource, &self.batch);
         let post = self.endpoint.post(&message, &self.headers, self.tls.as_ref());
         let post = async { tokio::time::timeout(TIMEOUT, post).await };
-        let result = self.runtime.block_on(post).map_err(|_| "it does not answer")?;
-        result.map_err(|error| error.to_string())
+        self.runtime.block_on(post).map_err(|_| "it does not answer")?
     }
 
-    fn note_failure(&mut self, why: &str) {
+    /// Returns the pause until the next attempt.
+    fn note_failure(&mut self, failure: &Failure) -> Duration {
         self.attempts += 1;
         if self.attempts == MAX_ATTEMPTS {
             self.end_batch(u64::MAX);
         }
-        self.warn(why);
+        self.warn(&failure.why);
+        self.backoff.pause().max(failure.pause.unwrap_or_default())
     }
 
     fn warn(&mut self, why: &str) {

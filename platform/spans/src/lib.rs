@@ -26,6 +26,8 @@ pub mod responses;
 mod sampling;
 mod scope;
 mod span;
+#[cfg(feature = "export")]
+mod throttling;
 
 pub use context::{Context, HEADER};
 #[cfg(feature = "export")]

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
+use std::time::{Duration, Instant};
 
 use spans::{Counts, Exporter, Kind, MAX_QUEUED, Rate, Settings, Span};
 
@@ -31,6 +32,17 @@ fn sampled_spans_reach_a_collector_that_fails_at_first() {
         assert!(first.windows(part.len()).any(|it| it == part), "{part:?}");
     }
 
+    // The second header has a `RetryInfo` of 2 s.
+    let retry_info = "CA4aMAoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLlJldHJ5SW5mbxIECgIIAg";
+    let exhausted = format!("200 OK\r\ngrpc-status: 8\r\ngrpc-status-details-bin: {retry_info}");
+    for status in ["429 Slow down\r\nretry-after: 2", &exhausted] {
+        span.run(|| drop(Span::here("throttled", Kind::Client)));
+        let began = Instant::now();
+        let refused = answer(&listener, status, b"");
+        assert_eq!(answer(&listener, "200 OK", b""), refused);
+        assert!(began.elapsed() >= Duration::from_secs(2), "{status}");
+    }
+
     // OTLP forbids a retry after a refusal, and after a partial success that rejects a span.
     let partial = b"\x0a\x06\x08\x01\x12\x02no";
     let refusals =
@@ -42,7 +54,7 @@ fn sampled_spans_reach_a_collector_that_fails_at_first() {
             1
         );
     }
-    assert_eq!(spans::counts(), Counts { sent: 1, dropped: 3 });
+    assert_eq!(spans::counts(), Counts { sent: 3, dropped: 3 });
 
     // The mean is 1,000 and the standard deviation 31.
     let sampled = (0..16_000).filter(|_| request("").is_recorded()).count();
@@ -51,7 +63,7 @@ fn sampled_spans_reach_a_collector_that_fails_at_first() {
     (0..2 * MAX_QUEUED).for_each(|_| drop(request(CALLER)));
     assert!(spans::counts().dropped >= MAX_QUEUED as u64 / 2);
     drop(exporter);
-    assert_eq!(spans::counts().sent, 1);
+    assert_eq!(spans::counts().sent, 3);
 }
 
 /// Answers one request, and returns its body.
