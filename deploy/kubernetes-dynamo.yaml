@@ -2,11 +2,9 @@
 #   kubectl create secret generic dynamo-peers --from-literal=token=$(openssl rand -hex 32)
 #   kubectl create secret generic dynamo-password --from-file=password
 #   kubectl apply -f deploy/kubernetes-dynamo.yaml
-# Clients reach it at dynamo:6379. A node that has lost its volume fetches its replicas again.
-# For locks and queues, add two arguments before the first start. The second one lets a node that
-# has lost its volume join again:
-#   --consistent
-#   --rejoin=dynamo-0.dynamo-nodes:6380,dynamo-1.dynamo-nodes:6380,dynamo-2.dynamo-nodes:6380
+# Clients reach it at dynamo:6379. A node that has lost its volume joins again as a new member.
+# For a cache that stays writable during a partition, or to upgrade a cluster that is leaderless,
+# replace the argument --rejoin by --leaderless.
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,6 +76,7 @@ spec:
             - --cluster=c0ffee
             - --node=$(INDEX)
             - --members=dynamo-0.dynamo-nodes:6379/dynamo-0.dynamo-nodes:6380,dynamo-1.dynamo-nodes:6379/dynamo-1.dynamo-nodes:6380,dynamo-2.dynamo-nodes:6379/dynamo-2.dynamo-nodes:6380
+            - --rejoin=dynamo-0.dynamo-nodes:6380,dynamo-1.dynamo-nodes:6380,dynamo-2.dynamo-nodes:6380
             - --admin=0.0.0.0:6381
             - --peer-token-file=/etc/peers/token
             - --requirepass-file=/etc/dynamo/password

@@ -10,18 +10,18 @@ use commands::failure::Failure;
 use commands::installed;
 
 const PRESETS: [Preset; 2] = [
-    Preset { name: "postgres", system: "spanner", flag: "--postgres" },
-    Preset { name: "redis", system: "dynamo", flag: "--consistent" },
+    Preset { name: "postgres", system: "spanner", flag: Some("--postgres") },
+    Preset { name: "redis", system: "dynamo", flag: None },
 ];
 
 /// The commands that found a cluster, and so take the switch of a preset.
 const FOUNDING_COMMANDS: [&str; 4] = ["up", "serve", "drill", "chaos"];
 
-/// Another name for a system, with a switch.
+/// Another name for a system, with a switch if its defaults need one.
 pub struct Preset {
     name: &'static str,
     system: &'static str,
-    flag: &'static str,
+    flag: Option<&'static str>,
 }
 
 impl Preset {
@@ -47,17 +47,18 @@ impl Preset {
 
     fn with_flag(&self, arguments: &[OsString]) -> Vec<OsString> {
         let mut all = arguments.to_vec();
+        let Some(flag) = self.flag else { return all };
         let has = |word: &str| arguments.iter().any(|it| it == word);
         match arguments {
-            _ if has(self.flag) => {}
+            _ if has(flag) => {}
             [command, ..] if FOUNDING_COMMANDS.iter().any(|it| command == it) => {
-                all.insert(1, self.flag.into());
+                all.insert(1, flag.into());
             }
             [command, action, ..] if command == "config" && action == "check" => {
                 if !has("--") {
                     all.push("--".into());
                 }
-                all.push(self.flag.into());
+                all.push(flag.into());
             }
             _ => {}
         }

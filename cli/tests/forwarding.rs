@@ -32,9 +32,10 @@ fn a_preset_runs_its_system_with_a_switch_and_a_directory_of_its_own() {
     synod.add_script("bin/synod-dynamo", ECHO);
     for (line, expected) in [
         ("postgres up --nodes 1", "[up][--postgres][--nodes][1][synod-postgres-data]"),
-        ("redis serve --data d", "[serve][--consistent][--data][d]"),
-        ("redis up --consistent", "[up][--consistent]"),
-        ("redis config check f", "[config][check][f][--][--consistent]"),
+        ("postgres up --postgres", "[up][--postgres][synod-postgres-data]"),
+        ("postgres config check f", "[config][check][f][--][--postgres][synod-postgres-data]"),
+        ("redis serve --data d", "[serve][--data][d]"),
+        ("redis up --leaderless", "[up][--leaderless]"),
         ("redis members", "[members]"),
     ] {
         assert_eq!(synod.run(&Vec::from_iter(line.split(' '))).1, expected);

@@ -130,7 +130,7 @@ def check_zookeeper(browser, options):
 
 
 def check_dynamo(browser, options):
-    modes = [("ring", [], "fewer than W members"), ("consistent", ["--consistent"], NO_QUORUM)]
+    modes = [("ring", ["--leaderless"], "fewer than W members"), ("consistent", [], NO_QUORUM)]
     for name, flags, finding in modes:
         with cluster(browser, options, "dynamo", *flags) as pids:
             with socket.create_connection(("127.0.0.1", PORT), 60) as client:

@@ -1,5 +1,5 @@
-//! A system with two modes, whose nodes run different processes. A flag chooses the mode of a new
-//! cluster. From then on the logs and the members decide.
+//! A system with two modes, whose nodes run different processes. A new cluster has the second mode,
+//! unless a switch chooses the first. From then on the logs and the members decide.
 
 use std::process::ExitCode;
 
@@ -16,15 +16,27 @@ use crate::service::servers::Servers;
 /// The second mode of a system. It has the same name, number and flags as the first, and another
 /// [`Replication::PROTOCOL`].
 pub trait SecondMode: System {
-    /// The long name of the switch that founds a cluster in this mode.
+    /// The long name of the switch that insists on this mode.
     const FLAG: &'static str;
+    /// The long name of the switch that founds a cluster in the first mode.
+    const FLAG_OF_FIRST: &'static str;
 }
 
 /// A command line as both modes read it.
 struct Modes<S: System, T: SecondMode, C: OwnCommand> {
     first: Command<S, C>,
     second: Command<T, C>,
-    has_flag: bool,
+    choice: Choice,
+}
+
+/// The mode that a command line asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Choice {
+    /// That of the cluster if it exists, and else the second one.
+    Open,
+    /// The first mode also runs the commands that start no node.
+    First,
+    Second,
 }
 
 /// Runs the program of a system with two modes. The exhibits of both are those of `S`.
@@ -39,15 +51,32 @@ pub fn main_with_modes<S: System, T: SecondMode, C: OwnCommand>() -> ExitCode {
 impl<S: System, T: SecondMode, C: OwnCommand> Modes<S, T, C> {
     /// Returns whether the second mode runs, given the protocol of the cluster if that exists.
     fn is_second(&self, existing: Option<Protocol>) -> Result<bool, Failure> {
-        match existing {
-            None => Ok(self.has_flag),
-            Some(protocol) if protocol == T::Replication::PROTOCOL => Ok(true),
-            Some(_) if self.has_flag => Err(Failure::new(format!(
-                "this cluster was founded without --{0}, and keeps its mode. Leave the flag out, \
-                 or restore a backup into a new cluster with --{0}",
-                T::FLAG
-            ))),
-            Some(_) => Ok(false),
+        let Some(protocol) = existing else { return Ok(self.choice != Choice::First) };
+        let is_second = protocol == T::Replication::PROTOCOL;
+        let (actual, given) = match (is_second, self.choice) {
+            (true, Choice::First) => (T::FLAG, T::FLAG_OF_FIRST),
+            (false, Choice::Second) => (T::FLAG_OF_FIRST, T::FLAG),
+            _ => return Ok(is_second),
+        };
+        Err(Failure::new(format!(
+            "this cluster is {actual}, and keeps its mode. Leave --{given} out, or restore a \
+             backup into a new cluster with --{given}"
+        )))
+    }
+
+    /// Returns the protocol of the members that a node without a log names, if one answers.
+    fn protocol_of_contacts(&self) -> Result<Option<Protocol>, Failure> {
+        let (Command::Serve(first), Command::Serve(second)) = (&self.first, &self.second) else {
+            return Ok(None);
+        };
+        match self.choice {
+            Choice::First => first.protocol_of_contacts(),
+            Choice::Second => second.protocol_of_contacts(),
+            // Each mode refuses the flags that only the other one has.
+            Choice::Open => match second.protocol_of_contacts() {
+                Err(why) => first.protocol_of_contacts().map_err(|_| why),
+                protocol => protocol,
+            },
         }
     }
 
@@ -65,16 +94,16 @@ impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
     const ABOUT: &'static str = S::ABOUT;
     const HAS_LAB: bool = S::HAS_LAB;
     const REPLAY: Option<Replay> = C::REPLAY;
-    const SECOND_MODE: Option<&'static str> = Some(T::FLAG);
+    const SECOND_MODE: Option<&'static str> = Some(T::FLAG_OF_FIRST);
 
     fn version() -> String {
         Command::<S, C>::version()
     }
 
     fn run(self, given: &ArgMatches) -> Result<(), Failure> {
-        let existing = match (self.stored_protocol(), &self.first) {
-            (None, Command::Serve(serve)) => serve.protocol_of_contacts()?,
-            (stored, _) => stored,
+        let existing = match self.stored_protocol() {
+            None => self.protocol_of_contacts()?,
+            stored => stored,
         };
         if self.is_second(existing)? { self.second.run(given) } else { self.first.run(given) }
     }
@@ -93,11 +122,16 @@ impl<S: System, T: SecondMode, C: OwnCommand> Service for Modes<S, T, C> {
 
 impl<S: System, T: SecondMode, C: OwnCommand> FromArgMatches for Modes<S, T, C> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let flag = matches.subcommand().map(|(_, given)| given.try_get_one::<bool>(T::FLAG));
+        let switch = |name| matches.subcommand()?.1.try_get_one::<bool>(name).ok()?.copied();
+        let choice = match (switch(T::FLAG_OF_FIRST), switch(T::FLAG)) {
+            (None | Some(true), _) => Choice::First,
+            (Some(false), Some(true)) => Choice::Second,
+            (Some(false), _) => Choice::Open,
+        };
         Ok(Modes {
             first: Command::from_arg_matches(matches)?,
             second: Command::from_arg_matches(matches)?,
-            has_flag: matches!(flag, Some(Ok(Some(true)))),
+            choice,
         })
     }
 

@@ -192,9 +192,9 @@ impl<S: System> Serve<S> {
         (engine.system == S::NUMBER).then_some(engine.protocol)
     }
 
-    /// Returns the protocol of the cluster that this node would join, if a member answers.
+    /// Returns the protocol of the cluster that this node would join or found, if a member answers.
     pub(super) fn protocol_of_contacts(&self) -> Result<Option<Protocol>, Failure> {
-        if self.join.is_empty() && self.rejoin.is_empty() {
+        if self.contacts(false).is_empty() {
             return Ok(None);
         }
         self.flags.system.prepare()?;
@@ -202,8 +202,7 @@ impl<S: System> Serve<S> {
         self.check_directory()?;
         let tls = self.flags.tls.of_node(&self.own()?.peers.host, &self.data)?;
         let client = self.peer_client(tls.as_ref());
-        let mut urls = self.join.iter().chain(&self.rejoin).map(|it| peer_url(it, tls.is_some()));
-        Ok(urls.find_map(|url| client.protocol_at(&url)))
+        Ok(self.contacts(tls.is_some()).iter().find_map(|url| client.protocol_at(url)))
     }
 
     /// Takes the preset of this node's directory or cluster. Returns whether one of them has told.

@@ -42,8 +42,8 @@ APPLICATIONS = {
     "rq": Application("with_rq.py", ("python",), False),
     "bullmq": Application("with-bullmq.mjs", ("node",), False),
     "dramatiq": Application("with_dramatiq.py", ("python",), False),
-    "huey": Application("with_huey.py", ("python",), True),
-    "django-redis": Application("with_django.py", ("python",), True),
+    "huey": Application("with_huey.py", ("python",), False),
+    "django-redis": Application("with_django.py", ("python",), False),
     "flask-limiter": Application("with_flask.py", ("python",), False),
     "socket.io": Application("with-socket-io.mjs", ("node",), True),
     "exporter": Application("with_exporter.py", ("python",), True),
@@ -148,10 +148,10 @@ def check_servers(names: list[str], options: argparse.Namespace) -> bool:
         with real_redis(options.redis, port + 30) as peer:
             results.append(check_all(healthy, "Redis", [peer] * 3, options))
     if healthy:
-        with cluster(program, port, "--consistent") as ports:
+        with cluster(program, port) as ports:
             results.append(check_all(healthy, "consistent nodes", ports, options))
     if leaderless and options.leaderless:
-        with cluster(program, port) as ports:
+        with cluster(program, port, "--leaderless") as ports:
             results.append(check_all(leaderless, "leaderless nodes", ports, options))
     for name in WITH_OWN_NODES:
         if name in names:

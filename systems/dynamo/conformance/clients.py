@@ -60,10 +60,11 @@ def check_library(first: Any, second: Any) -> None:
     expect(first.client_getname(), "check")
     expect(first.info()["redis_mode"], "standalone")
     expect(first.config_get("databases"), {"databases": "16"})
-    expect(first.set("session", "x", ex=1000, nx=True), True)
+    expect(first.set("session", "x", ex=1000), True)
     expect(900 < second.ttl("session") <= 1000, True)
     expect(first.pipeline().incr("visits").incrby("visits", 4).execute(), [1, 5])
-    expect(first.pipeline().sadd("tags", "a", "b").get("visits").execute(), [2, "5"])
+    unguarded = first.pipeline(transaction=False)
+    expect(unguarded.sadd("tags", "a", "b").get("visits").execute(), [2, "5"])
     expect(set(second.smembers("tags")), {"a", "b"})
     expect(first.zadd("scores", {"a": 1.5, "b": -2}), 2)
     ranking = second.zrange("scores", 0, -1, withscores=True)
@@ -72,16 +73,20 @@ def check_library(first: Any, second: Any) -> None:
     expect(first.hset("large", mapping=fields), 500)
     expect(dict(second.hscan_iter("large")), fields)
     expect(set(second.scan_iter(match="s*")), {"session", "scores"})
-    with ThreadPoolExecutor() as pool:
-        job = pool.submit(second.blpop, "jobs", 30)
-        first.rpush("jobs", "one")
-        expect(tuple(job.result()), ("jobs", "one"))
     for client, value in ((first, "milk"), (second, "eggs")):
         client.execute_command("DYNAMO.PUT", "cart", "", value)
     context, values = first.execute_command("DYNAMO.GET", "cart")
     expect(sorted(values), ["eggs", "milk"])
     second.execute_command("DYNAMO.PUT", "cart", context, "eggs,milk")
     expect(first.execute_command("DYNAMO.GET", "cart")[1], ["eggs,milk"])
+
+
+def check_queue(first: Any, second: Any) -> None:
+    expect(first.pipeline().set("lock", "x", nx=True).delete("lock", "other").execute(), [True, 1])
+    with ThreadPoolExecutor() as pool:
+        job = pool.submit(second.blpop, "jobs", 30)
+        first.rpush("jobs", "one")
+        expect(tuple(job.result()), (b"jobs", b"one"))
 
 
 def create_certificates(folder: Path) -> tuple[str, str, str]:
@@ -105,7 +110,7 @@ def main() -> None:
         Path(folder, "password").write_text(PASSWORD + "\n")
         flags = [f"--cert-file={certificate}", f"--key-file={key}"]
         flags += [f"--trusted-ca-file={authority}", f"--requirepass-file={folder}/password"]
-        with cluster(program, int(port), *flags) as ports:
+        with cluster(program, int(port), "--leaderless", *flags) as ports:
             check_shell(
                 ports, ["--tls", "--cacert", authority, "--cert", certificate, "--key", key]
             )
@@ -116,7 +121,9 @@ def main() -> None:
                 check_library(
                     *(redis.Redis(HOST, p, protocol=protocol, **options) for p in ports[:2])
                 )
-        with cluster(program, int(port), "--consistent") as ports:
+        with cluster(program, int(port)) as ports:
+            for protocol in (2, 3):
+                check_queue(*(redis.Redis(HOST, p, protocol=protocol) for p in ports[:2]))
             check_dump(ports, folder)
     print(f"redis-cli and redis-py {redis.__version__} work, in RESP2 and RESP3")
 

@@ -1,10 +1,11 @@
 """Sends the same random commands to Synod and to Redis, and compares the replies.
 
-Usage: differential.py PROGRAM FIRST_PORT REDIS_SERVER COMMANDS SEED [--consistent | --fields]
+Usage: differential.py PROGRAM FIRST_PORT REDIS_SERVER COMMANDS SEED [--leaderless | --fields]
 
 Each command goes to a random node, in RESP2 or RESP3. Some have a wrong, missing or extra word.
 The consistent mode must also publish the same keyspace notifications. `--fields` compares its
-commands for fields that expire, and needs Redis 8.8.
+commands for fields that expire, and needs Redis 8.8. Redis gets no command that a leaderless
+node has refused, so a refusal that has had an effect causes a difference.
 """
 
 import difflib
@@ -233,6 +234,11 @@ def normalise(words: list[str], reply: Any) -> Any:
     return kind, sorted(items)
 
 
+def is_refusal(reply: Any) -> bool:
+    """Returns whether a leaderless node has refused a command that it cannot run correctly."""
+    return bool(reply[0] == "-" and "A leaderless cluster" in reply[1])
+
+
 def compare(ports: list[int], reference: int, text: str, count: int, rng: random.Random) -> int:
     """Returns the number of replies that differ, for commands of the templates in a text."""
     templates = [it for it in re.split(r"[;\n]", text) if it]
@@ -245,8 +251,14 @@ def compare(ports: list[int], reference: int, text: str, count: int, rng: random
         is_transaction = rng.random() < 0.1 and all(words[0] != "watch" for words in commands)
         sent = [["multi"], *commands, ["exec"]] if is_transaction else commands
         results = []
-        for connection in rng.choice(pairs):
-            replies = connection.call(sent)
+        ours, theirs = rng.choice(pairs)
+        our_replies = ours.call(sent)
+        if is_transaction and any(map(is_refusal, our_replies)):
+            continue
+        if not is_transaction:
+            commands = sent = [it for it, reply in zip(sent, our_replies) if not is_refusal(reply)]
+            our_replies = [it for it in our_replies if not is_refusal(it)]
+        for replies in (our_replies, theirs.call(sent)):
             if is_transaction and isinstance(replies[-1][1], list):
                 replies = replies[-1][1]
             elif is_transaction:
@@ -289,15 +301,16 @@ def compare_notifications(subscribers: dict[int, Connection]) -> int:
 
 def main() -> None:
     program, port, server, count, seed, *flags = sys.argv[1:]
-    templates = TEMPLATES + CONSISTENT_TEMPLATES if flags else TEMPLATES
+    is_consistent = flags != ["--leaderless"]
+    templates = TEMPLATES + CONSISTENT_TEMPLATES if is_consistent else TEMPLATES
     if flags == ["--fields"]:
         templates = FIELD_TEMPLATES + HASH_TEMPLATES
-        flags = ["--consistent"]
+        flags = []
     with (
         cluster(program, int(port), *flags) as ports,
         real_redis(server, int(port) + 30) as reference,
     ):
-        subscribers = {it: listen(it) for it in (ports[-1], reference)} if flags else {}
+        subscribers = {it: listen(it) for it in (ports[-1], reference)} if is_consistent else {}
         differences = compare(ports, reference, templates, int(count), random.Random(seed))
         if subscribers:
             differences += compare_notifications(subscribers)

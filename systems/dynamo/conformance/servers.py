@@ -19,7 +19,7 @@ def cluster(program: str, port: int, *flags: str) -> Iterator[list[int]]:
         own = ["up", "--json", f"--base-port={port}", f"--data={folder}/data"]
         # A slow node must not count as failed, because a write then gets UNKNOWN.
         # With a leader it gets none, and the first election takes as long as this.
-        timeout = 2_000 if "--consistent" in flags else 30_000
+        timeout = 30_000 if "--leaderless" in flags else 2_000
         own += ["--heartbeat-interval=100", f"--election-timeout={timeout}"]
         with subprocess.Popen([program, *own, *flags], stdout=subprocess.PIPE) as up:
             try:

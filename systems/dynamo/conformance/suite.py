@@ -1,6 +1,6 @@
-"""Runs Redis' own Tcl tests against a cluster, as against an external server.
+"""Runs Redis' own Tcl tests against a consistent cluster, as against an external server.
 
-Usage: suite.py PROGRAM FIRST_PORT REDIS_SOURCE [--consistent] [UNIT]...
+Usage: suite.py PROGRAM FIRST_PORT REDIS_SOURCE [UNIT]...
 """
 
 import re
@@ -18,7 +18,8 @@ HERE = Path(__file__).parent
 UNITS = (
     "type/string type/incr type/hash type/set type/zset type/list type/list-2 type/list-3 "
     "expire keyspace scan sort bitops bitfield hyperloglog dump geo "
-    "pubsub pubsubshard slowlog info info-command introspection introspection-2"
+    "pubsub pubsubshard slowlog info info-command introspection introspection-2 "
+    "multi scripting type/stream type/stream-cgroups"
 )
 
 # It leaves users behind, so it runs after all others.
@@ -27,24 +28,18 @@ LAST_UNIT = "acl"
 # Redis keeps the first group of these from external servers, because it changes their state.
 OWN_SERVER_UNITS = ("acl", "info", "pubsubshard")
 
-CONSISTENT = "--consistent"
-
-# Only the consistent mode passes these.
-CONSISTENT_UNITS = "multi scripting type/stream type/stream-cgroups"
-
 # These tests need commands that show or change the internals of Redis.
 TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory"
 TAGS += " -needs:pfdebug"
 
 
-def skipped(is_consistent: bool) -> dict[str, str]:
-    """Returns the patterns of skipped.txt for a mode, each with the comment above it."""
-    other_mode = "without a leader: " if is_consistent else "with a leader: "
+def skipped() -> dict[str, str]:
+    """Returns the patterns of skipped.txt, each with the comment above it."""
     reasons, reason = {}, ""
     for line in (HERE / "skipped.txt").read_text().splitlines():
         if line.startswith("#"):
             reason = line[2:]
-        elif line and not reason.startswith(other_mode):
+        elif line:
             reasons[line] = reason
     return reasons
 
@@ -80,14 +75,12 @@ def run(folder: Path, port: int, unit: str, reasons: dict[str, str]) -> Counter[
 
 def main() -> None:
     program, port, source, *units = sys.argv[1:]
-    flags = [it for it in units if it == CONSISTENT]
-    usual = f"{UNITS} {CONSISTENT_UNITS}" if flags else UNITS
-    units = [it for it in units if it != CONSISTENT] or [*usual.split(), LAST_UNIT]
-    reasons = skipped(is_consistent=bool(flags))
+    units = units or [*UNITS.split(), LAST_UNIT]
+    reasons = skipped()
     counts: Counter[str] = Counter()
     with (
         tempfile.TemporaryDirectory() as name,
-        cluster(program, int(port), *flags) as ports,
+        cluster(program, int(port)) as ports,
     ):
         folder = Path(name)
         shutil.copytree(Path(source, "tests"), folder / "tests")

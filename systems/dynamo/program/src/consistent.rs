@@ -34,6 +34,7 @@ pub struct Replicas(Settings, Options);
 
 impl SecondMode for Consistent {
     const FLAG: &str = "consistent";
+    const FLAG_OF_FIRST: &str = "leaderless";
 }
 
 impl System for Consistent {
@@ -53,13 +54,14 @@ impl System for Consistent {
         if let Some(flag) = self.flags.flag_of_the_ring() {
             return Err(Failure::new(format!(
                 "{flag} concerns only the leaderless mode. In a consistent cluster every node has \
-                 all keys, and a majority acknowledges each write. Leave the flag out"
+                 all keys, and a majority acknowledges each write. Leave the flag out, or found \
+                 the cluster with --leaderless"
             )));
         }
         self.flags.clients.load()
     }
 
-    /// Passes the mode on, so that a node which has lost its directory keeps it.
+    /// Passes the mode on, because a drill may start the last release, whose default differs.
     fn surround(&self, _: &Path, _: Option<u16>) -> Result<Surroundings, Failure> {
         let mut surroundings = Surroundings::default();
         if !self.flags.consistent {

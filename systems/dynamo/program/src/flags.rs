@@ -17,11 +17,13 @@ const MIN_MEMORY_BYTES: u64 = 4 << 20;
 /// The flags of a node.
 #[derive(clap::Args)]
 pub struct Dynamo {
-    /// Found a cluster in which every command, transaction and script is atomic and linearizable.
-    /// It suits locks, queues and ids, and needs a majority of its nodes. The mode is stored with
-    /// the data [default: leaderless, which stays writable during a partition, and suits caches,
-    /// sessions and counters]
+    /// Found a cluster without a leader, which stays writable during a partition. It suits caches
+    /// and counters, and refuses locks, queues and writes of several keys. The mode is stored with
+    /// the data [default: consistent, in which every command, transaction and script is atomic]
     #[arg(long)]
+    pub leaderless: bool,
+    /// Refuse to start if the cluster is leaderless
+    #[arg(long, conflicts_with = "leaderless")]
     pub consistent: bool,
     /// N: how many nodes have each key. The highest value among the members counts
     #[arg(long, value_name = "N", default_value_t = Settings::default().description.replicas,
@@ -39,11 +41,9 @@ pub struct Dynamo {
     /// acknowledged write
     #[arg(long)]
     pub strict: bool,
-    /// Reply CROSSSLOT to a command on several keys, and to a transaction whose commands do not all
-    /// name one key or include DYNAMO.GET, DYNAMO.PUT or a SORT with BY or GET. Without a leader
-    /// they are not atomic. Give every node the same
-    #[arg(long)]
-    pub refuse_cross_key: bool,
+    /// It has no effect: a leaderless node always refuses what is not atomic
+    #[arg(long, hide = true)]
+    refuse_cross_key: bool,
     /// Take the cluster for new only once all founders have started, not just most. Founders that
     /// have lost their disks then admit nobody until they reach the others. Give it to all founders
     #[arg(long)]
@@ -125,7 +125,6 @@ impl Dynamo {
         redis::Options {
             access: self.clients.clone(),
             consistency: self.consistency(),
-            refuses_cross_key: self.refuse_cross_key,
             limits: redis::Limits {
                 max_bytes: self.max_data_bytes,
                 max_clients: self.max_clients.get(),

@@ -4,13 +4,13 @@
 pub type Advice = [&'static str; 2];
 
 pub const LEADERLESS: Advice = [
-    "Leaderless mode: writable during a partition. It suits caches, sessions and counters.",
-    "Locks, queues, ids and transactions need a new cluster with --consistent.",
+    "Leaderless mode: writable during a partition. It suits caches and counters.",
+    "Locks, queues, ids and transactions need a consistent cluster, which is the default.",
 ];
 
 pub const CONSISTENT: Advice = [
     "Consistent mode: every command is atomic. It suits locks, queues, ids and transactions.",
-    "It needs a majority of its nodes. To stay writable in a partition, omit --consistent.",
+    "It needs a majority of its nodes. A cluster that is founded with --leaderless does not.",
 ];
 
 /// Returns the commands that `up` suggests for a port, and the advice as comments of a shell.

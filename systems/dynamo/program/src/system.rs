@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use commands::failure::Failure;
-use commands::system::{DrillProfile, Logins, Replication, System};
+use commands::system::{DrillProfile, Logins, Replication, Surroundings, System};
 use dynamo::Node;
 use dynamo::node::{Call, Settings};
 use dynamo::request::Consistency;
@@ -34,7 +34,7 @@ pub struct Leaderless {
 impl System for Dynamo {
     const NAME: &str = "dynamo";
     const ABOUT: &str =
-        "A store for Redis' clients: always writable without a leader, or linearizable with one";
+        "A store for Redis' clients: linearizable with a leader, or always writable without one";
     const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &[
         "read_repairs",
@@ -42,7 +42,6 @@ impl System for Dynamo {
         "handovers",
         "bundled_writes",
         "evicted_keys",
-        "non_atomic_commands",
         "fetched_blocks",
         "write_stalls",
         "scrubbed_bytes",
@@ -73,8 +72,8 @@ impl System for Dynamo {
         }
         if self.voters.is_set {
             return Err(Failure::new(
-                "--voters concerns only a cluster that was founded with --consistent. Without a \
-                 leader no node votes, and --replicas says how many have a key. Leave the flag out",
+                "--voters concerns only a consistent cluster. Without a leader no node votes, and \
+                 --replicas says how many have a key. Leave the flag out",
             ));
         }
         if self.limits_memory() && self.maxmemory_policy != Policy::NoEviction {
@@ -84,6 +83,15 @@ impl System for Dynamo {
             ));
         }
         self.clients.load()
+    }
+
+    /// Passes the mode on, so that a node which has lost its directory keeps it.
+    fn surround(&self, _: &Path, _: Option<u16>) -> Result<Surroundings, Failure> {
+        let mut surroundings = Surroundings::default();
+        if !self.leaderless {
+            surroundings.flags.push("--leaderless".into());
+        }
+        Ok(surroundings)
     }
 
     fn setting_warnings(&self) -> Vec<String> {

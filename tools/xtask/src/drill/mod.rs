@@ -30,7 +30,7 @@ const SYSTEMS: &[(&str, &str)] = &[
     ("bayou", "resize lost-majority"),
     ("bigtable", "backup"),
     ("coda", "lost-majority"),
-    ("dynamo", "replace-volumes full-disks"),
+    ("dynamo", "replace-volumes full-disks --leaderless"),
     ("etcd", "lost-majority backup undo"),
     ("gfs", "replace-volumes lost-majority"),
     ("kerberos", "wrong-clock backup"),

@@ -268,7 +268,7 @@ impl Node {
         let now = micros(out) / 1_000;
         let expired = self.coordinated_replicas().flat_map(|(_, replica)| replica.expired(now));
         let mut keys = Vec::from_iter(expired.take(self.settings.batch).cloned());
-        self.usage.expired += keys.len() as u64;
+        self.expired_keys += keys.len() as u64;
         if self.is_drained() {
             // A primary that lacks a key would get all of it at once, and those bytes have no pace.
             let all = self.store.replicas().iter();

@@ -11,7 +11,6 @@ use model::NodeId;
 use protocols_detector::Status;
 use serde::{Deserialize, Serialize};
 
-use crate::connection::Hazard;
 use crate::request::{BundleOutcome, Outcome, Request};
 use crate::roster::Roster;
 
@@ -36,8 +35,6 @@ pub enum Call {
     InspectChannels(Vec<Bytes>),
     /// Counts the keys of this node.
     Census,
-    /// Reports how often clients have used each hazard since the last report.
-    Hazards(Vec<(Hazard, u64)>),
     /// Reports that the disk has become much slower than those of most peers, or no longer is.
     SlowDisk(bool),
     /// Offers consecutive `SET`s of a connection. The first of them take effect at one moment.
@@ -127,7 +124,6 @@ impl Display for Call {
             Call::Publish(message) => write!(f, "publish {message}"),
             Call::InspectChannels(_) => f.write_str("inspect channels"),
             Call::Census => f.write_str("census"),
-            Call::Hazards(_) => f.write_str("hazards"),
             Call::SlowDisk(true) => f.write_str("the disk is slow"),
             Call::SlowDisk(false) => f.write_str("the disk is fast"),
             Call::Bundle(requests) => {

@@ -271,7 +271,8 @@ pub struct Node {
     exchanges: BTreeMap<NodeId, anti_entropy::Exchange>,
     repairs: Repairs,
     relay: Relay,
-    usage: usage::Usage,
+    /// The expired keys whose deletion it has begun since its start.
+    expired_keys: u64,
 }
 
 impl Node {
@@ -333,7 +334,7 @@ impl Node {
             exchanges: BTreeMap::new(),
             repairs: Repairs::default(),
             relay: Relay::new(me, 0),
-            usage: usage::Usage::default(),
+            expired_keys: 0,
         }
     }
 

@@ -246,10 +246,6 @@ impl Node {
             Call::Census => {
                 return out.indicate(Output::Reply { id, reply: Reply::Census(self.census(out)) });
             }
-            Call::Hazards(uses) => {
-                self.count_hazards(uses, out);
-                return out.indicate(Output::Reply { id, reply: Reply::Noted });
-            }
             Call::SlowDisk(is_slow) => {
                 self.set_slow_disk(is_slow, out);
                 return out.indicate(Output::Reply { id, reply: Reply::Noted });

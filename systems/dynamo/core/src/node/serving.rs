@@ -53,11 +53,6 @@ impl Served for Node {
                 "The replicas that it has handed off to their primaries.",
                 self.repairs.handed_over,
             ),
-            (
-                "non_atomic_commands",
-                "The commands whose atomicity only --consistent gives.",
-                self.usage.hazardous_commands,
-            ),
         ];
         let member = |(number, it): (NodeId, &Member)| served::Member {
             number,

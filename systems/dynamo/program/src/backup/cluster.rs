@@ -36,8 +36,7 @@ pub async fn is_consistent(link: &mut Link) -> io::Result<bool> {
 /// Returns whether any database of the cluster has a key.
 pub async fn has_keys(login: &Login, address: &Address) -> io::Result<bool> {
     let link = &mut connect(login, address, 1).await?[0];
-    let databases = if is_consistent(link).await? { DATABASES } else { 1 };
-    for database in 0..databases {
+    for database in 0..DATABASES {
         select(link, database).await?;
         link.send(&[b"DBSIZE"]);
         if receive(link).await? != Reply::Integer(0) {

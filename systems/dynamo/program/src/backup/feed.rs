@@ -31,7 +31,7 @@ const COMMAND: &[u8] = b"DYNAMO.LOG";
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const NO_MOMENTS: &str = "a leaderless cluster has no state as of one moment, so it has no \
-    continuous backups. Save ordinary backups, or use a cluster with --consistent";
+    continuous backups. Save ordinary backups, or use a consistent cluster";
 
 const NO_JOURNAL: &str = "it has no continuous backups. Upgrade it to this release";
 

@@ -255,7 +255,7 @@ impl Loader {
         if measure(&payload)? + bytes <= MAX_KEY_BYTES {
             return self.runtime.block_on(add_siblings(link, &label, &siblings));
         }
-        if !self.runtime.block_on(add_large_siblings(link, &label.name, &payload, &siblings))? {
+        if !self.runtime.block_on(add_large_siblings(link, &label, &payload, &siblings))? {
             self.send_now(label.clone(), payload)?;
             self.note(&label.name, Obstacle::Siblings);
         }
@@ -316,10 +316,10 @@ impl Obstacle {
     fn text(self) -> &'static str {
         match self {
             Obstacle::Size => "are too large",
-            Obstacle::Stream => "are streams, which need a cluster founded with --consistent",
+            Obstacle::Stream => "are streams, which need a consistent cluster",
             Obstacle::Siblings => "lack their siblings, which need DYNAMO.EXTEND at all nodes",
             Obstacle::FieldExpiry => {
-                "lack the times of their fields, which need a cluster founded with --consistent"
+                "lack the times of their fields, which need a consistent cluster"
             }
             Obstacle::Database => "are in databases above 15",
         }
@@ -364,12 +364,15 @@ async fn add_siblings(link: &mut Link, label: &Label, others: &[Bytes]) -> io::R
 /// Otherwise the key may show another value than that of its payload.
 async fn add_large_siblings(
     link: &mut Link,
-    name: &[u8],
+    Label { name, expiry, .. }: &Label,
     payload: &Bytes,
     others: &[Bytes],
 ) -> io::Result<bool> {
     let (oldest, later) = others.split_last().expect("The key has siblings.");
-    link.send(&[b"SET", name, oldest, b"XX", b"KEEPTTL"]);
+    match expiry {
+        0 => link.send(&[b"SET", name, oldest]),
+        _ => link.send(&[b"SET", name, oldest, b"PXAT", expiry.to_string().as_bytes()]),
+    }
     if !has_fitted(link).await? {
         return Ok(false);
     }

@@ -62,15 +62,19 @@ pub struct Backup {
 #[derive(clap::Args)]
 #[command(after_help = "\
 The file may come from either mode, or be an RDB file of Redis. The whole file is checked first.
-Each of its keys then replaces the key with that name, and other keys stay. A restore that was
-interrupted can be retried. With --repository, the cluster must have no keys.")]
+The cluster must have no keys, unless you add --replace. That also retries a restore that was
+interrupted. With --repository, the cluster must always be empty.")]
 #[command(mut_arg("endpoints", |it| it.visible_alias("into")))]
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,
     #[command(flatten)]
     cluster: Cluster,
-    /// Refuse a cluster that has keys. A restore from a repository passes this
+    /// Restore into a cluster that has keys. Each key of the file replaces the key with its name,
+    /// whose value is lost. Other keys stay
+    #[arg(long)]
+    replace: bool,
+    /// Refuse a cluster that has keys, even with --replace. A restore from a repository passes this
     #[arg(long, hide = true)]
     exact: bool,
 }
@@ -207,15 +211,15 @@ impl Restore {
         contents: &Contents,
         mut feed: impl FnMut(&mut Loader) -> io::Result<()>,
     ) -> io::Result<Summary> {
-        if self.exact {
-            let ask =
-                |it: &Address| runtime()?.block_on(cluster::has_keys(&self.cluster.login, it));
-            if fail_over(&self.cluster.endpoints, ask)? {
-                return Err(io::Error::other(
-                    "the cluster has keys, so the result would not be that state. Run FLUSHALL \
-                     first. To keep them, restore the file that `repository fetch` writes",
-                ));
-            }
+        let ask = |it: &Address| runtime()?.block_on(cluster::has_keys(&self.cluster.login, it));
+        if (self.exact || !self.replace) && fail_over(&self.cluster.endpoints, ask)? {
+            return Err(io::Error::other(if self.exact {
+                "the cluster has keys, so the result would not be that state. Run FLUSHALL first. \
+                 To keep them, restore the file that `repository fetch` writes"
+            } else {
+                "the cluster has keys, and nothing has changed. Name an empty cluster with \
+                 --endpoints, or add --replace to overwrite the keys that the file has too"
+            }));
         }
         fail_over(&self.cluster.endpoints, |endpoint| {
             let mut loader = Loader::connect(&self.cluster.login, endpoint)?;

@@ -87,7 +87,7 @@ impl Blocked {
 /// Waits until a key for which a client is the first may exist. Returns whether that has failed.
 async fn wait(ticket: &Ticket<'_>, caller: &Caller<'_>) -> bool {
     while lock(&ticket.waiter.pushes).is_empty() {
-        let waits = ticket.leading().into_iter().map(|key| caller.wait(key));
+        let waits = ticket.leading().into_iter().map(|key| caller.wait_for_change(key));
         let mut waits = FuturesUnordered::from_iter(waits);
         tokio::select! {
             Some(answer) = waits.next() => return answer.is_err(),

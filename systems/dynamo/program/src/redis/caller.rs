@@ -12,7 +12,7 @@ use dynamo::node::{self as interface, Overview};
 use dynamo::request::{Action, Answer, Consistency, Quorum, Request};
 use dynamo::session::Session;
 use dynamo_types::Reply;
-use dynamo_types::commands::{Call, Command, Plan, Step, grows, is_writing_script};
+use dynamo_types::commands::{Call, Command, Plan, Step, grows};
 use futures_util::{StreamExt, stream};
 use node::Handle;
 use node::health::NoRoom;
@@ -129,16 +129,10 @@ impl<'a> Caller<'a> {
     /// Executes commands on one key atomically, and returns a reply for each.
     pub async fn execute(&self, key: Key, commands: Vec<Words>) -> Result<Vec<Reply>, Reply> {
         let count = commands.len();
-        let may_push = |words: &Words| grows(words) || is_writing_script(words);
-        let may_wake = self.front.waiting.count() > 0 && commands.iter().any(may_push);
-        let pushed = may_wake.then(|| key.clone());
-        let replies = match self.request(key, Action::Commands(commands)).await? {
-            Answer::Replies(replies, _) if replies.len() == count => replies,
-            _ => return Err(unexpected()),
-        };
-        // A rotation that has found nothing would wake itself for ever.
-        pushed.filter(|_| replies != [Reply::Null]).inspect(|key| self.wake(key));
-        Ok(replies)
+        match self.request(key, Action::Commands(commands)).await? {
+            Answer::Replies(replies, _) if replies.len() == count => Ok(replies),
+            _ => Err(unexpected()),
+        }
     }
 
     /// Offers plain `SET`s of different keys as one bundle. Returns the replies to the first ones,
@@ -150,11 +144,8 @@ impl<'a> Caller<'a> {
         }
         let request =
             |(key, words)| self.session.borrow().request(key, Action::Commands(vec![words]));
-        // A write that runs alone gets its own error, or gives a blocked client its turn.
-        let is_usual = |(key, _): &(Key, Words)| {
-            let waiting = &self.front.waiting;
-            key.name.len() <= MAX_NAME_BYTES && !(waiting.count() > 0 && waiting.is_awaited(key))
-        };
+        // A write that runs alone gets its own error.
+        let is_usual = |(key, _): &(Key, Words)| key.name.len() <= MAX_NAME_BYTES;
         let requests = Vec::from_iter(sets.take_while(is_usual).map(request));
         let count = requests.len();
         let turn = self.turn.wait().await;
@@ -181,12 +172,6 @@ impl<'a> Caller<'a> {
         if self.front.cluster.is_consistent() {
             return self.run_replicated(Known::Keys(command), words).await;
         }
-        // A move between keys must fail before it takes the element.
-        if let Err(why) = self.front.cluster.status().health().check_room()
-            && grows(&words)
-        {
-            return no_room(why);
-        }
         let replies = match command.only_key(&words) {
             Some(name) => self.execute(self.key(name), vec![words]).await,
             None => {
@@ -194,14 +179,6 @@ impl<'a> Caller<'a> {
             }
         };
         replies.map_or_else(|error| error, |mut replies| explain_unknown(replies.swap_remove(0)))
-    }
-
-    /// Waits until a key may have an element, or for about a second.
-    pub async fn wait(&self, key: Key) -> Result<(), Reply> {
-        if self.front.cluster.is_consistent() {
-            return self.wait_for_change(key).await;
-        }
-        self.request(key, Action::Wait).await.map(drop)
     }
 
     /// Returns whether a leaderless node has filled a quarter of its queue. Optional requests

@@ -42,6 +42,8 @@ pub struct Client<'a> {
     pub journal: Option<Pages>,
     /// Whether it has said that its `SYNC` needs no later writes.
     pub wants_only_file: bool,
+    /// Whether it has sent `CONFIG`, which no sentinel has.
+    pub has_sent_config: bool,
     pub reply_mode: ReplyMode,
     /// Whether the current command gets no reply.
     pub is_muted: bool,
@@ -83,6 +85,7 @@ impl<'a> Client<'a> {
             snapshot: None,
             journal: None,
             wants_only_file: false,
+            has_sent_config: false,
             reply_mode: ReplyMode::On,
             is_muted: false,
             profile,

@@ -276,7 +276,6 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
 
     /// Executes a batch of the leaderless mode.
     async fn overlap(&mut self, batch: Batch, client: &Client<'_>) -> io::Result<()> {
-        client.caller.settle().await;
         let mut replies = batch.run(client);
         while let Some(reply) = self.input.watch(replies.next()).await {
             client.caller.turn.set_awaits_output(true);

@@ -18,7 +18,6 @@ use super::acl::denials::Denials;
 use super::cluster::Cluster;
 use super::limits::Limits;
 use super::mailbox::lock;
-use super::monitoring::hazards::Hazards;
 use super::monitoring::monitors::Monitors;
 use super::monitoring::settings::Settings;
 use super::monitoring::slowlog::SlowLog;
@@ -36,8 +35,6 @@ pub struct Options {
     pub access: Flags,
     /// The quorums with which a connection begins.
     pub consistency: Consistency,
-    /// Whether commands and transactions on several keys are refused.
-    pub refuses_cross_key: bool,
     pub limits: Limits,
     pub threads: usize,
     /// The names by which Sentinel's clients ask for the cluster.
@@ -49,7 +46,6 @@ pub struct Front {
     pub(super) cluster: Cluster,
     pub(super) access: Flags,
     pub(super) consistency: Consistency,
-    pub(super) refuses_cross_key: bool,
     /// Whether it stores only the settings and the rules that release 4 understands.
     pub(super) holds_upgrade: bool,
     pub(super) limits: Limits,
@@ -65,7 +61,6 @@ pub struct Front {
     pub(super) denials: Mutex<Denials>,
     pub(super) statistics: Mutex<Statistics>,
     pub(super) slow_log: Mutex<SlowLog>,
-    pub(super) hazards: Hazards,
     pub(super) waiting: Waiting,
     pub(super) last_writes: Mutex<LastWrites>,
     /// The stored scripts, in the leaderless mode.
@@ -91,7 +86,6 @@ impl Front {
             cluster,
             access: options.access,
             consistency: options.consistency,
-            refuses_cross_key: options.refuses_cross_key,
             limits: options.limits,
             settings: Mutex::default(),
             started: Instant::now(),
@@ -100,7 +94,6 @@ impl Front {
             denials: Mutex::default(),
             statistics: Mutex::default(),
             slow_log: Mutex::default(),
-            hazards: Hazards::default(),
             waiting: Waiting::default(),
             last_writes: Mutex::default(),
             scripts: Mutex::default(),

@@ -13,10 +13,8 @@ use super::acl::rights::Denial;
 use super::acl::scripts::denial_in;
 use super::catalog::{self, Entry};
 use super::client::{Client, ReplyMode};
-use super::cluster::Cluster;
 use super::decoder::size;
 use super::encoder::Version;
-use super::keys::SortOptions;
 use super::mailbox::lock;
 use super::publishing::Change;
 use super::registry::Activity;
@@ -52,8 +50,11 @@ impl Client<'_> {
                 entry.name
             ))));
         }
-        if self.caller.front.refuses_cross_key && is_cross_key(known, words) {
-            return Err(Refusal::Error(cross_key_error()));
+        if !is_consistent
+            && let Known::Keys(command) = known
+            && let Some(hazard) = Hazard::of(command, words)
+        {
+            return Err(Refusal::Error(hazard.error()));
         }
         Ok(known)
     }
@@ -101,19 +102,6 @@ impl Client<'_> {
             statistics.count_lookups(command.name, command.keys_of(words).count(), reply);
         }
         drop(statistics);
-        let hazard = match known {
-            Some(Known::Keys(command)) if !front.cluster.is_consistent() => {
-                Hazard::of(command, words)
-            }
-            Some(Known::Own("eval" | "evalsha")) => Some(Hazard::Script),
-            Some(Known::Own("flushdb" | "flushall")) => Some(Hazard::SeveralKeys),
-            _ => None,
-        };
-        if let Some(hazard) = hazard
-            && !reply.is_error()
-        {
-            self.count_hazard(hazard);
-        }
         if let Some((reason, object)) = denial_in(reply) {
             let user = Arc::clone(&self.profile.details().user);
             self.log_incident(reason, "lua", quote(object.as_bytes()), &user.name);
@@ -124,13 +112,6 @@ impl Client<'_> {
             let mut log = lock(&front.slow_log);
             log.add(entry, words, time, &self.profile);
             log.truncate(length);
-        }
-    }
-
-    /// Counts the use of a command that is not atomic without a leader, if there is none.
-    pub fn count_hazard(&self, hazard: Hazard) {
-        if let Cluster::Leaderless(node) = &self.caller.front.cluster {
-            self.caller.front.hazards.count(hazard, node);
         }
     }
 
@@ -175,28 +156,6 @@ impl Client<'_> {
         let max_length = lock(&front.settings).denial_log_length;
         lock(&front.denials).add(incident, self.profile.line(), max_length);
     }
-}
-
-/// Returns the error of `--refuse-cross-key`, with the code that Redis Cluster has for it.
-pub fn cross_key_error() -> Reply {
-    Reply::Error(
-        "CROSSSLOT Without a leader, a command or a transaction is atomic only on one key, and \
-         this node has --refuse-cross-key. DYNAMO.GET, DYNAMO.PUT and a SORT with BY or GET \
-         cannot share a transaction, even on one key. Nothing has changed. Use one key at a time, \
-         or a cluster that was founded with --consistent."
-            .into(),
-    )
-}
-
-/// Returns whether a command uses several keys. One without a key has an error of its own.
-fn is_cross_key(known: Known, words: &[Bytes]) -> bool {
-    let Known::Keys(command) = known else { return false };
-    if matches!(command.name, "sort" | "sort_ro") {
-        // Without these options, its plan has one request.
-        let options = SortOptions::of(words);
-        return options.destination.is_some() || options.indirection.is_some();
-    }
-    command.only_key(words).is_none() && command.keys_of(words).next().is_some()
 }
 
 fn suits_subscriber(entry: &Entry) -> bool {

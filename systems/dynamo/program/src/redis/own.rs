@@ -67,10 +67,13 @@ pub async fn execute(client: &mut Client<'_>, name: &'static str, arguments: &[B
         ("publish" | "spublish" | "pubsub", _) => {
             publishing::relay(&caller.front.cluster, name, arguments).await
         }
-        ("config", _) => config::execute(caller.front, arguments).await,
+        ("config", _) => {
+            client.has_sent_config = true;
+            config::execute(client.caller.front, arguments).await
+        }
         ("info", _) => Ok(info::info(caller.front, client.profile.socket, arguments).await),
         ("role", _) => Ok(info::role(caller.front)),
-        ("sentinel", _) => sentinel::execute(caller.front, arguments).await,
+        ("sentinel", _) => sentinel::execute(caller.front, arguments, client.has_sent_config).await,
         ("monitor", _) => Ok(caller.front.monitors.add(&client.profile)),
         ("replconf", _) => snapshot::configure(arguments, &mut client.wants_only_file),
         ("sync", _) => Err(error("Command not allowed inside a transaction")),

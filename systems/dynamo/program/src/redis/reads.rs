@@ -60,7 +60,6 @@ impl Reads {
 
     /// Executes its next reads, which share their time, and returns their replies.
     pub async fn advance(&mut self, client: &Client<'_>) -> Vec<Reply> {
-        client.caller.settle().await;
         let began = client.show_activity(&self.all[self.answered].words);
         // Reads in turn are the cheapest for a busy node.
         let last_count = if client.caller.is_node_busy() { Some(1) } else { self.last_count };

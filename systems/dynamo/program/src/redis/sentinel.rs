@@ -104,7 +104,11 @@ impl Sentinel {
 }
 
 /// Executes `SENTINEL`.
-pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply> {
+pub async fn execute(
+    front: &Front,
+    arguments: &[Bytes],
+    has_sent_config: bool,
+) -> Result<Reply, Reply> {
     let Sentinel { me, names, .. } = &front.sentinel;
     let subcommand = keyword(&arguments[0], &SUBCOMMANDS);
     let wanted = match (subcommand, &arguments[1..]) {
@@ -133,7 +137,9 @@ pub async fn execute(front: &Front, arguments: &[Bytes]) -> Result<Reply, Reply>
             _ => Err(Reply::Error(NO_QUORUM.into())),
         };
     };
-    if !matches!(subcommand, "ckquorum" | "sentinels") {
+    // StackExchange.Redis probes every server with `CONFIG GET` and then `SENTINEL MASTERS`.
+    let is_probe = subcommand == "masters" && has_sent_config;
+    if !is_probe && !matches!(subcommand, "ckquorum" | "sentinels") {
         front.sentinel.note_clients(&front.cluster);
     }
     let others = |node: NodeId| view.servers.iter().filter(move |it| it.node != node);

@@ -35,8 +35,6 @@ impl Shared {
                 self.series = Series::begin(command, &mut words.clone());
                 self.series.is_some()
             }
-            // A blocked client gets its turn after each push.
-            Some(series) if series.writes() && is_awaited(client, series) => false,
             Some(series) => series.add(command, &mut words.clone()),
         };
         if is_taken {
@@ -75,7 +73,6 @@ impl Shared {
             return Series::spread(Vec::new(), 0);
         };
         let caller = &client.caller;
-        caller.settle().await;
         let count = commands.len();
         let began = client.show_activity(&commands[count - 1].1);
         let may_fail_together = series.may_fail_together();
@@ -96,9 +93,4 @@ impl Shared {
         }
         Series::spread(replies, count)
     }
-}
-
-fn is_awaited(client: &Client<'_>, series: &Series) -> bool {
-    let waiting = &client.caller.front.waiting;
-    waiting.count() > 0 && waiting.is_awaited(&client.caller.key(series.key()))
 }

@@ -133,7 +133,7 @@ pub fn check_mode(name: &str, is_consistent: bool) -> Result<(), Reply> {
     }
     match NEED_LEADER.iter().find(|(names, _)| names.split(' ').any(|it| it == name)) {
         Some((_, why)) if !is_consistent => Err(error(format!(
-            "{} is not supported: {why}. A cluster that was founded with --consistent has it.",
+            "{} is not supported: {why}. A cluster that was founded without --leaderless has it.",
             name.to_uppercase()
         ))),
         _ => Ok(()),

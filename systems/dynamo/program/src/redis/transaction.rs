@@ -1,15 +1,11 @@
-//! `EXEC`. A consistent cluster runs a transaction as one batch. Without a leader, it is atomic
-//! only on one key.
+//! `EXEC`. A consistent cluster runs a transaction as one batch. Without a leader, it can have
+//! only one key.
 
-use dynamo::connection::errors::{MAX_REPLY_BYTES, reply_too_large};
 use dynamo::connection::{Hazard, common_key};
 use dynamo_types::Reply;
-use dynamo_types::commands::{grows, is};
 
-use super::caller::no_room;
 use super::client::{Client, Transaction};
 use super::decoder::Words;
-use super::gate::cross_key_error;
 use super::linearizable::{action, is_replicated};
 use super::table::Known;
 use super::{own, scripts};
@@ -62,7 +58,7 @@ enum Place {
     Refused(Reply),
 }
 
-/// Executes a transaction atomically if it has one key, or else one command after the other.
+/// Executes a transaction that has one key or one command, and refuses any other.
 async fn commit_without_leader(client: &mut Client<'_>, transaction: Transaction) -> Reply {
     let keys = transaction.commands.iter().map(|(known, words)| match known {
         Known::Keys(command) => command.only_key(words),
@@ -73,26 +69,12 @@ async fn commit_without_leader(client: &mut Client<'_>, transaction: Transaction
         return replies.map_or_else(|error| error, Reply::Array);
     }
     if transaction.commands.len() > 1 {
-        if client.caller.front.refuses_cross_key {
-            return cross_key_error();
-        }
-        client.count_hazard(Hazard::Transaction);
+        return Hazard::Transaction.error();
     }
-    // Otherwise a full disk would let the deletes through, and refuse what replaces them.
-    let adds_data = |words: &Words| grows(words) || is(&words[0], "dynamo.put");
-    if let Err(why) = client.caller.front.cluster.status().health().check_room()
-        && transaction.commands.iter().any(|(_, words)| adds_data(words))
-    {
-        return no_room(why);
-    }
-    let (mut replies, mut bytes) = (Vec::new(), 0usize);
-    for (known, words) in transaction.commands {
-        replies.push(match known {
-            _ if bytes > MAX_REPLY_BYTES => reply_too_large(),
-            Known::Keys(command) => client.caller.run(command, words).await,
-            Known::Own(name) => own::execute(client, name, &words[1..]).await,
-        });
-        bytes += replies.last().map_or(0, Reply::bytes);
-    }
-    Reply::Array(replies)
+    let reply = match transaction.commands.into_iter().next() {
+        Some((Known::Keys(command), words)) => client.caller.run(command, words).await,
+        Some((Known::Own(name), words)) => own::execute(client, name, &words[1..]).await,
+        None => return Reply::Array(Vec::new()),
+    };
+    Reply::Array(vec![reply])
 }

@@ -58,7 +58,6 @@ impl Writes {
         let mut replies = Vec::new();
         let mut bundling = Bundling::new(self.all.len());
         while let Some(next) = bundling.advance() {
-            client.caller.settle().await;
             if client.profile.mailbox.is_closed() {
                 break;
             }

@@ -6,7 +6,7 @@ use std::thread;
 use crate::connection::Connection;
 use crate::gauges::{ports, wait_for_gauges};
 use crate::interchange::{CONSISTENT, restore, transfer};
-use crate::{PROGRAM, Single, cluster};
+use crate::{LEADERLESS, PROGRAM, Single, cluster};
 
 fn back_up(file: &Path, node: &Single, flags: &[&str]) -> String {
     let (code, text) = transfer("backup", file, node, flags);
@@ -40,7 +40,7 @@ fn a_backup_of_a_consistent_cluster_has_each_moving_key_once() {
 
 #[test]
 fn a_state_from_a_repository_is_never_mixed_with_later_keys() {
-    for mode in [CONSISTENT, &[]] {
+    for mode in [CONSISTENT, LEADERLESS] {
         let top = tempfile::tempdir().unwrap();
         let node = Single::with_usual_timers(&top.path().join("data"), mode);
         let place = format!("--repository={}", top.path().join("place").display());
@@ -51,10 +51,7 @@ fn a_state_from_a_repository_is_never_mixed_with_later_keys() {
         assert_eq!(run("backup").0, 0);
 
         client.expect(&[("flushall", "OK")]);
-        if mode == CONSISTENT {
-            client.expect(&[("select 15", "OK")]);
-        }
-        client.expect(&[("set later x", "OK")]);
+        client.expect(&[("select 15", "OK"), ("set later x", "OK")]);
         let (code, text) = run("restore");
         assert!(code != 0 && text.contains("FLUSHALL"), "{text}");
         client.expect(&[("flushall", "OK")]);
@@ -64,8 +61,29 @@ fn a_state_from_a_repository_is_never_mixed_with_later_keys() {
 }
 
 #[test]
+fn a_restore_overwrites_keys_only_with_a_flag() {
+    for mode in [CONSISTENT, LEADERLESS] {
+        let top = tempfile::tempdir().unwrap();
+        let node = Single::with_usual_timers(&top.path().join("data"), mode);
+        let mut client = node.connect();
+        client.expect(&[("select 3", "OK")]);
+        for format in ["synod", "rdb"] {
+            let file = top.path().join(format);
+            client.expect(&[("set balance 100", "OK")]);
+            back_up(&file, &node, &["--format", format]);
+            client.expect(&[("set balance 250", "OK"), ("set later x", "OK")]);
+            let (code, text) = transfer("restore", &file, &node, &[]);
+            assert!(code == 2 && text.contains("--replace"), "{text}");
+            client.expect(&[("get balance", "250")]);
+            assert_eq!(transfer("restore", &file, &node, &["--replace"]).0, 0);
+            client.expect(&[("mget balance later", "[100 x]")]);
+        }
+    }
+}
+
+#[test]
 fn a_backup_has_the_stored_password_of_default_but_not_that_of_the_flag() {
-    for mode in [CONSISTENT, &[]] {
+    for mode in [CONSISTENT, LEADERLESS] {
         let top = tempfile::tempdir().unwrap();
         let path = |name: &str| top.path().join(name);
         let flags = [mode, &["--requirepass=flag"]].concat();
@@ -176,7 +194,7 @@ fn siblings_that_exceed_a_message_are_saved_at_every_node_and_restored() {
     client.wait_for("strlen big", "23000000");
     client.expect(&[("expireat big 9000000000", "1")]);
     let top = tempfile::tempdir().unwrap();
-    let target = Single::with_usual_timers(&top.path().join("data"), &[]);
+    let target = Single::with_usual_timers(&top.path().join("data"), LEADERLESS);
     for node in cluster.nodes() {
         let file = top.path().join(node.to_string());
         let endpoints = format!("--endpoints={}", cluster.endpoint(node));
@@ -214,6 +232,6 @@ fn a_backup_with_a_stream_passes_its_verification() {
 #[test]
 fn the_drill_undoes_a_mistake_in_a_consistent_cluster() {
     let installed = testkit::Installation::new(PROGRAM, "synod-dynamo");
-    let (code, text) = installed.run(&["drill", "undo", "--consistent", "--writes=3"]);
+    let (code, text) = installed.run(&["drill", "undo", "--writes=3"]);
     assert!(code == Some(0) && text.contains("1 passed"), "{text}");
 }

@@ -7,7 +7,7 @@ fn transactions_and_scripts_under_real_faults_are_linearizable() {
     let folder = tempfile::tempdir().unwrap();
     let history = folder.path().join("history.jsonl");
     let flag = format!("--history={}", history.display());
-    let (code, text) = run(&["chaos", "--consistent", "--seed=2", "--think-time=30", &flag]);
+    let (code, text) = run(&["chaos", "--seed=2", "--think-time=30", &flag]);
     assert!(code == 0 && text.contains("no violation"), "{text}");
     let lines = std::fs::read_to_string(history).unwrap();
     assert!(!lines.contains("\"error\":\"ERR"), "A command was refused: {lines}");

@@ -62,6 +62,13 @@ impl Connection {
         }
     }
 
+    /// Sets keys in one pipeline.
+    pub fn set_all(&mut self, pairs: impl Iterator<Item = (String, String)>) {
+        let lines = Vec::from_iter(pairs.map(|(key, value)| format!("set {key} {value}")));
+        self.send(&lines.join("\r\n"));
+        lines.iter().for_each(|line| assert_eq!(self.receive(), "OK", "{line}"));
+    }
+
     /// Repeats a command until its reply contains a text.
     pub fn wait_for(&mut self, line: &str, text: &str) {
         let began = Instant::now();

@@ -1,14 +1,14 @@
-//! The consistent mode: transactions, failovers, and how a cluster keeps its mode.
+//! The consistent mode: transactions and failovers.
 
 use std::thread;
 
 use testkit::{Cluster, free_ports, request_json, wait_for};
 
 use crate::connection::Connection;
-use crate::{PROGRAM, Single, run};
+use crate::{PROGRAM, run};
 
 fn cluster(nodes: u16) -> Cluster {
-    Cluster::prepared(PROGRAM, nodes, &["--consistent"], |_| {})
+    Cluster::prepared(PROGRAM, nodes, &[], |_| {})
 }
 
 /// Returns what `EXEC` replies to a transaction that only pings.
@@ -102,34 +102,6 @@ fn a_blocked_client_gets_what_another_node_pushes() {
 }
 
 #[test]
-fn a_directory_keeps_its_mode_and_a_node_that_joins_takes_that_of_its_cluster() {
-    let [founder, joiner, leaderless] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let node = Single::with_usual_timers(founder.path(), &["--consistent"]);
-    node.connect().expect(&[("set kept 1", "OK")]);
-    drop(node);
-    let node = Single::with_usual_timers(founder.path(), &[]);
-    node.connect().expect(&[("watch kept", "OK"), ("get kept", "1")]);
-    let join = format!("--join=127.0.0.1:{}", node.port + 1);
-    let second = Single::with_usual_timers(joiner.path(), &[&join]);
-    second.connect().expect(&[("watch kept", "OK"), ("get kept", "1")]);
-
-    let ring = Single::with_usual_timers(leaderless.path(), &[]);
-    assert!(ring.connect().ask("watch kept").contains("--consistent"));
-    let port = free_ports(1);
-    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
-    let empty = tempfile::tempdir().unwrap();
-    let join = format!("--join=127.0.0.1:{}", ring.port + 1);
-    for (data, flag) in [(&leaderless, "--name=ring"), (&empty, &join)] {
-        let data = data.path().to_str().unwrap();
-        let (code, text) = run(&["serve", "--consistent", &listen, "--data", data, flag]);
-        assert!(code == 2 && text.contains("was founded without --consistent"), "{text}");
-    }
-    let data = empty.path().to_str().unwrap();
-    let (code, text) = run(&["serve", "--consistent", "--strict", &listen, "--data", data]);
-    assert!(code == 2 && text.contains("--strict concerns only the leaderless mode"), "{text}");
-}
-
-#[test]
 fn a_node_without_a_leader_refuses_writes_and_lets_no_transaction_follow_a_failed_watch() {
     let mut cluster = cluster(2);
     let mut client = Connection::new(&cluster, 0);
@@ -161,7 +133,7 @@ fn spares(cluster: &Cluster, node: u16, count: usize) -> Option<Vec<u16>> {
 
 #[test]
 fn three_of_four_members_vote_and_the_spare_serves_and_replaces_one_that_is_removed() {
-    let cluster = Cluster::prepared(PROGRAM, 4, &["--consistent", "--voters=3"], |_| {});
+    let cluster = Cluster::prepared(PROGRAM, 4, &["--voters=3"], |_| {});
     let [spare] = wait_for("a spare", || <[u16; 1]>::try_from(spares(&cluster, 0, 4)?).ok());
     let mut client = Connection::new(&cluster, spare);
     client.wait_for("set a 1", "OK");
@@ -175,7 +147,13 @@ fn three_of_four_members_vote_and_the_spare_serves_and_replaces_one_that_is_remo
     let data = tempfile::tempdir().unwrap();
     let port = free_ports(1);
     let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
-    let (code, text) =
-        run(&["serve", "--voters=3", &listen, "--data", data.path().to_str().unwrap()]);
+    let (code, text) = run(&[
+        "serve",
+        "--leaderless",
+        "--voters=3",
+        &listen,
+        "--data",
+        data.path().to_str().unwrap(),
+    ]);
     assert!(code == 2 && text.contains("Without a leader no node votes"), "{text}");
 }

@@ -136,8 +136,13 @@ fn keys_move_to_files_with_less_memory_and_back_with_a_policy_of_eviction() {
     wait_for("no files", || data_files(data.path()).is_empty().then_some(()));
     drop(node);
     assert_is_filled(&mut Single::start(data.path(), &[]).connect());
-    let (code, text) =
-        run(&["serve", "--data=/dev/null", SMALL[0], "--maxmemory-policy=allkeys-lru"]);
+    let (code, text) = run(&[
+        "serve",
+        "--leaderless",
+        "--data=/dev/null",
+        SMALL[0],
+        "--maxmemory-policy=allkeys-lru",
+    ]);
     assert!(code != 0 && text.contains("keeps all its keys in memory"), "{text}");
 }
 
@@ -166,15 +171,15 @@ fn damaged_files_and_a_lost_disk_are_replaced_from_the_files_of_other_nodes() {
 #[test]
 fn the_only_replica_refuses_a_damaged_key_and_serves_the_others() {
     let data = tempfile::tempdir().unwrap();
-    let node = Single::with_usual_timers(data.path(), QUICK);
+    let node = Single::with_usual_timers(data.path(), &[crate::LEADERLESS, QUICK].concat());
     node.connect().expect(&[("setrange lost 2000000 x", "2000001")]);
     wait_for("the flush", || (gauge(&[node.port], "file_bytes") > 0).then_some(()));
     node.connect().expect(&[("set other x", "OK")]);
     drop(node);
     data_files(data.path()).iter().for_each(|path| damage(path));
-    let node = Single::with_usual_timers(data.path(), QUICK);
+    let node = Single::with_usual_timers(data.path(), &[crate::LEADERLESS, QUICK].concat());
     let mut client = node.connect();
-    client.expect(&[("exists lost", "TRYAGAIN"), ("setnx lost y", "NOREPLICAS")]);
+    client.expect(&[("exists lost", "TRYAGAIN"), ("append lost y", "NOREPLICAS")]);
     client.expect(&[("get other", "x"), ("dbsize", "TRYAGAIN")]);
     assert_eq!(gauge(&[node.port], "damaged_files"), 1);
 }

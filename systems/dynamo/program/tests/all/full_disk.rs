@@ -11,7 +11,7 @@ fn the_second_full_disk_stops_what_adds_data_at_all_nodes() {
     let make_room = cluster.restart_on_full_disk(0);
     let mut roomy = Connection::new(&cluster, 2);
     roomy.wait_for("set old x", "OK");
-    Connection::new(&cluster, 0).expect(&[("set new x", "OOM"), ("rpoplpush a b", "OOM")]);
+    Connection::new(&cluster, 0).expect(&[("set new x", "OOM"), ("rpush a b", "OOM")]);
 
     let admin = format!("127.0.0.1:{}", cluster.base_port() + 2);
     let get = |request| request_json(&admin, request, &[], "");
@@ -23,7 +23,7 @@ fn the_second_full_disk_stops_what_adds_data_at_all_nodes() {
     Connection::new(&cluster, 0).expect(&[
         ("multi", "OK"),
         ("del old", "QUEUED"),
-        ("set new x", "QUEUED"),
+        ("set old y", "QUEUED"),
         ("exec", "OOM"),
     ]);
     roomy.wait_for("strlen old", "1");

@@ -102,7 +102,7 @@ fn a_leaderless_cluster_names_the_streams_and_writes_backups_that_earlier_releas
     for file in [OF_REDIS, OF_FORMAT_3] {
         node.connect().expect(&[("flushall", "OK")]);
         let (code, text) = transfer("restore", Path::new(file), &node, &[]);
-        assert!(code == 2 && text.contains("--consistent: events."), "{text}");
+        assert!(code == 2 && text.contains("consistent cluster: events."), "{text}");
         assert_has_sample(&mut node.connect());
     }
     assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
@@ -207,11 +207,11 @@ fn a_leaderless_list_beyond_one_message_is_saved_and_restored() {
     // A cluster that cannot take the key keeps the one that it has.
     client.expect(&[("rpush list live", "1")]);
     let earlier = format!("--endpoints=127.0.0.1:{}", hide_large_keys(&node));
-    let (code, text) = run(&["restore", backup.to_str().unwrap(), &earlier]);
+    let (code, text) = run(&["restore", backup.to_str().unwrap(), "--replace", &earlier]);
     assert!(code != 0 && text.contains("these keys are too large: list"), "{text}");
     client.expect(&[("llen list", "1"), ("lindex list 0", "live")]);
 
-    assert_eq!(transfer("restore", &backup, &node, &[]).0, 0);
+    assert_eq!(transfer("restore", &backup, &node, &["--replace"]).0, 0);
     client.expect(&[("llen list", "1060"), ("lindex list 0", "0"), ("lindex list -2", "529")]);
 }
 

@@ -13,6 +13,7 @@ mod gauges;
 mod hold;
 mod interchange;
 mod members;
+mod modes;
 mod monitoring;
 mod mutants;
 mod notifications;
@@ -20,6 +21,7 @@ mod parsers;
 mod peer_port;
 mod protocol;
 mod publishing;
+mod refusals;
 mod scripts;
 mod sentinel;
 mod sizes;
@@ -40,9 +42,12 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-dynamo");
 /// With these flags, a slow node does not count as failed. A killed one does at once.
 const PATIENT: [&str; 2] = ["--heartbeat-interval=100", "--election-timeout=30000"];
 
-/// Returns nodes that reach each other and have their partitions.
+const LEADERLESS: &[&str] = &["--leaderless"];
+
+/// Returns leaderless nodes that reach each other and have their partitions.
 fn cluster(nodes: u16, flags: &[&str]) -> Cluster {
-    let cluster = Cluster::prepared(PROGRAM, nodes, &[&PATIENT, flags].concat(), |_| {});
+    let cluster =
+        Cluster::prepared(PROGRAM, nodes, &[LEADERLESS, &PATIENT, flags].concat(), |_| {});
     gauges::wait_until_whole(&gauges::ports(&cluster));
     cluster
 }
@@ -61,8 +66,9 @@ struct Single {
 }
 
 impl Single {
+    /// Starts a leaderless node.
     fn start(data: &Path, flags: &[&str]) -> Single {
-        Single::with_usual_timers(data, &[&PATIENT, flags].concat())
+        Single::with_usual_timers(data, &[LEADERLESS, &PATIENT, flags].concat())
     }
 
     /// Starts a node that holds its first election soon.

@@ -11,13 +11,12 @@ use testkit::{Cluster, DEADLINE};
 use crate::connection::Connection;
 use crate::gauges::{gauge, ports, wait_for_gauges, wait_until_whole};
 use crate::stored::copy_directory;
-use crate::{PROGRAM, Single, cluster, run};
+use crate::{LEADERLESS, PROGRAM, Single, cluster, run};
 
 const KEYS: usize = 300;
 
 fn fill(client: &mut Connection) {
-    let pairs = String::from_iter((0..KEYS).map(|key| format!(" k{key} v{key}")));
-    assert_eq!(client.ask(&format!("mset{pairs}")), "OK");
+    client.set_all((0..KEYS).map(|key| (format!("k{key}"), format!("v{key}"))));
 }
 
 fn assert_is_filled(client: &mut Connection) {
@@ -84,8 +83,8 @@ fn both_sides_of_a_partition_take_writes_and_merge_them() {
 fn hints_and_deletions_reach_a_node_that_returns_and_a_lost_disk_is_filled_again() {
     let mut cluster = cluster(4, &[]);
     let (mut client, ports) = (Connection::new(&cluster, 0), ports(&cluster));
-    let old = String::from_iter((0..50).map(|key| format!(" old{key} x")));
-    client.expect(&[("dynamo.consistency w 3", "OK"), (&format!("mset{old}"), "OK")]);
+    client.expect(&[("dynamo.consistency w 3", "OK")]);
+    client.set_all((0..50).map(|key| (format!("old{key}"), "x".into())));
     cluster.kill(3);
     wait_for_gauges(&ports[..3], &[("suspected_members", 3)]);
     client.wait_for("flushall", "OK");
@@ -152,7 +151,8 @@ fn a_sole_founder_that_has_lost_its_disk_does_not_begin_a_second_cluster() {
     let _member = Single::start(second.path(), &["--join", &peers]);
     drop(founder);
     let listen = format!("--listen=127.0.0.1:{port}/{peers}");
-    let (code, text) = run(&["serve", &listen, "--data", empty.path().to_str().unwrap()]);
+    let (code, text) =
+        run(&["serve", "--leaderless", &listen, "--data", empty.path().to_str().unwrap()]);
     assert!(code == 3 && text.contains("start it with --join"), "{text}");
 }
 
@@ -160,8 +160,8 @@ fn a_sole_founder_that_has_lost_its_disk_does_not_begin_a_second_cluster() {
 fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     let (mut cluster, copy) = (cluster(3, &[]), tempfile::tempdir().unwrap());
     let mut client = Connection::new(&cluster, 0);
-    let pairs = |name| String::from_iter((0..KEYS).map(|key| format!(" {name}{key} x")));
-    client.expect(&[(&format!("mset{}", pairs("old")), "OK")]);
+    let pairs = |name| (0..KEYS).map(move |key| (format!("{name}{key}"), "x".into()));
+    client.set_all(pairs("old"));
     cluster.kill(1);
     copy_directory(&cluster.node_data(1), copy.path());
     cluster.restart(1).unwrap();
@@ -174,7 +174,7 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
     fs::rename(copy.path(), cluster.node_data(1)).unwrap();
     cluster.restart(1).unwrap();
     wait_for_gauges(&ports(&cluster), &[("suspected_members", 0)]);
-    Connection::new(&cluster, 1).expect(&[(&format!("mset{}", pairs("new")), "OK")]);
+    Connection::new(&cluster, 1).set_all(pairs("new"));
     wait_for_gauges(&ports(&cluster), &[("keys", 6 * KEYS as u64), ("unsettled_keys", 0)]);
     assert_is_filled(&mut client);
     assert_eq!(client.ask("keys old*"), "[]");
@@ -184,13 +184,13 @@ fn a_node_that_starts_from_an_older_copy_of_its_folder_corrupts_nothing() {
 fn histories_under_real_faults_are_linearizable() {
     let folder = tempfile::tempdir().unwrap();
     let history = format!("--history={}", folder.path().join("history.jsonl").display());
-    let (code, text) = run(&["chaos", "--seed=2", &history]);
+    let (code, text) = run(&["chaos", "--leaderless", "--seed=2", &history]);
     assert!(code == 0 && text.contains("no violation"), "{text}");
 }
 
 #[test]
 fn a_node_that_resumes_drops_the_commands_of_a_client_that_has_given_up() {
-    let flags = ["--heartbeat-interval=100", "--election-timeout=2000"];
+    let flags = ["--leaderless", "--heartbeat-interval=100", "--election-timeout=2000"];
     let cluster = Cluster::prepared(PROGRAM, 2, &flags, |_| {});
     wait_until_whole(&ports(&cluster));
     let signal = |name| {
@@ -234,5 +234,5 @@ fn the_rest_of_a_pipeline_does_not_overtake_the_next_write_of_a_client_that_has_
 
 #[test]
 fn a_node_without_clients_counts_no_requests() {
-    testkit::check_counts_only_clients(&Cluster::new(PROGRAM, 1), "ring");
+    testkit::check_counts_only_clients(&Cluster::prepared(PROGRAM, 1, LEADERLESS, |_| {}), "ring");
 }

@@ -2,8 +2,8 @@
 
 use testkit::{Cluster, wait_for};
 
-use crate::PROGRAM;
 use crate::connection::Connection;
+use crate::{LEADERLESS, PROGRAM};
 
 fn get(cluster: &Cluster, path: &str) -> String {
     let mut admin = Connection::to(&format!("127.0.0.1:{}", cluster.base_port() + 2));
@@ -13,15 +13,15 @@ fn get(cluster: &Cluster, path: &str) -> String {
 
 #[test]
 fn a_full_node_counts_its_refusals_as_failures_and_is_unhealthy() {
-    for mode in [&[][..], &["--consistent"]] {
+    for mode in [LEADERLESS, &[]] {
         let flags = [mode, &["--max-data-bytes=100000"]].concat();
         let cluster = Cluster::prepared(PROGRAM, 1, &flags, |_| {});
         let mut client = Connection::new(&cluster, 0);
         client.wait_for("setrange large 200000 x", "200001");
-        client.expect(&[("append large x", "OOM"), ("lpop large", "WRONGTYPE")]);
+        client.expect(&[("append large x", "OOM"), ("lrem large 0 x", "WRONGTYPE")]);
         client.expect(&[("strlen large", "200001"), ("exists missing", "0")]);
         let metrics = get(&cluster, "/metrics");
-        for (operation, outcome) in [("append", "failed"), ("lpop", "rejected"), ("strlen", "ok")] {
+        for (operation, outcome) in [("append", "failed"), ("lrem", "rejected"), ("strlen", "ok")] {
             let line = format!("{{operation=\"{operation}\",outcome=\"{outcome}\"}} 1\n");
             assert!(metrics.contains(&line), "{line}{metrics}");
         }

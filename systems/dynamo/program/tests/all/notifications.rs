@@ -109,7 +109,7 @@ fn a_read_of_a_missing_key_at_one_node_is_published_at_another() {
 fn events_that_are_not_published_cannot_be_switched_on() {
     let leaderless = cluster(1, &[]);
     let consistent = Cluster::prepared(PROGRAM, 1, &["--consistent"], |_| {});
-    for (cluster, letters, why) in [(leaderless, "Ex", "--consistent"), (consistent, "Eq", "class")]
+    for (cluster, letters, why) in [(leaderless, "Ex", "--leaderless"), (consistent, "Eq", "class")]
     {
         let mut client = Connection::new(&cluster, 0);
         let reply = client.ask(&format!("config set notify-keyspace-events {letters}"));

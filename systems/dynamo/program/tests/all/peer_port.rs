@@ -50,7 +50,7 @@ fn check_changes_of_members(cluster: &Cluster, mode: &str) {
 
 #[test]
 fn a_stranger_changes_no_members_of_a_ring_with_users() {
-    check_changes_of_members(&cluster(2, &[]), "");
+    check_changes_of_members(&cluster(2, &[]), "--leaderless");
 }
 
 #[test]

@@ -22,11 +22,15 @@ fn concurrently(cluster: &Cluster, client: fn(&mut Connection) -> Vec<String>) -
 }
 
 #[test]
-fn many_clients_share_a_counter_and_a_queue() {
+fn many_clients_share_a_counter() {
     let cluster = cluster(3, &[]);
     let counts = concurrently(&cluster, |it| (0..20).map(|_| it.ask("incr n")).collect());
     assert_eq!(counts, Vec::from_iter(1..=120));
+}
 
+#[test]
+fn many_clients_share_a_queue() {
+    let cluster = Cluster::new(PROGRAM, 3);
     let mut producer = Connection::new(&cluster, 0);
     let pushes = thread::spawn(move || {
         (0..60).for_each(|job| _ = producer.ask(&format!("rpush jobs {job}")));
@@ -40,7 +44,7 @@ fn many_clients_share_a_counter_and_a_queue() {
 
 #[test]
 fn blocked_clients_are_served_in_order_unless_they_leave() {
-    let cluster = cluster(1, &[]);
+    let cluster = Cluster::new(PROGRAM, 1);
     let mut producer = Connection::new(&cluster, 0);
     let [gone, mut first, mut second] = [1, 2, 3].map(|count| {
         let mut consumer = Connection::new(&cluster, 0);
@@ -99,12 +103,8 @@ fn siblings_quorums_and_sessions_have_commands() {
 fn a_scan_returns_each_key_of_its_database_once() {
     let cluster = cluster(1, &[]);
     let mut client = Connection::new(&cluster, 0);
-    let pairs = String::from_iter((0..700).map(|number| format!(" {number} x")));
-    client.expect(&[
-        ("set elsewhere x", "OK"),
-        ("select 15", "OK"),
-        (&format!("mset{pairs}"), "OK"),
-    ]);
+    client.expect(&[("set elsewhere x", "OK"), ("select 15", "OK")]);
+    client.set_all((0..700).map(|number| (number.to_string(), "x".into())));
     let (mut cursor, mut found) = ("0".to_string(), BTreeSet::new());
     while found.is_empty() || cursor != "0" {
         let reply = client.ask(&format!("scan {cursor} count 7")).replace(['[', ']'], "");
@@ -199,7 +199,7 @@ fn commands_that_overlap_have_the_replies_of_commands_in_order() {
             8 => format!("del {key}"),
             9 => format!("rpush {key} {number}"),
             10 => format!("mget {key} {other}"),
-            _ => format!("multi\r\nappend {key} 1\r\nget {other}\r\nexec"),
+            _ => format!("multi\r\nappend {key} 1\r\nget {key}\r\nexec"),
         }
     }));
     let (script, mut client) = (lines.join("\r\n"), Connection::new(&cluster, 0));
@@ -283,58 +283,5 @@ fn no_input_causes_a_panic() {
         synod_dynamo::fuzzing::check(&input);
         let dump = Vec::from_iter((0..pick(24)).map(|_| [0, 0, 0, 0, 1, 3, 4, 8, 255][pick(9)]));
         synod_dynamo::fuzzing::check(&dump);
-    }
-}
-
-#[test]
-fn a_flush_and_each_transaction_that_runs_in_steps_count_as_not_atomic() {
-    let cluster = cluster(1, &[]);
-    let mut client = Connection::new(&cluster, 0);
-    client.expect(&[("multi", "OK"), ("set a 1", "QUEUED"), ("get a", "QUEUED")]);
-    client.expect(&[("exec", "[OK 1]"), ("flushdb", "OK")]);
-    for second in ["set b 1", "select 1", "publish news a"] {
-        client.expect(&[("multi", "OK"), ("set a 1", "QUEUED"), (second, "QUEUED")]);
-        client.expect(&[("exec", "[OK ")]);
-    }
-    wait_for_gauges(&ports(&cluster), &[("non_atomic_commands_total", 4)]);
-}
-
-#[test]
-fn a_flag_refuses_commands_and_transactions_on_several_keys() {
-    let cluster = cluster(1, &["--refuse-cross-key"]);
-    let mut client = Connection::new(&cluster, 0);
-    client.expect(&[("mset a 1", "OK"), ("mget a a", "[1 1]"), ("rpush q x", "1")]);
-    for line in ["mset a 2 b 2", "del a b", "rename a b", "move a 1", "blpop q r 0", "mget a b"] {
-        client.expect(&[(line, "CROSSSLOT")]);
-    }
-    for second in ["set b 2", "select 1", "publish news a", "flushdb"] {
-        client.expect(&[("multi", "OK"), ("set a 2", "QUEUED"), (second, "QUEUED")]);
-        client.expect(&[("exec", "CROSSSLOT"), ("exec", "ERR EXEC without MULTI")]);
-    }
-    client.expect(&[("multi", "OK"), ("set a 2", "QUEUED"), ("del a b", "CROSSSLOT")]);
-    client.expect(&[
-        ("exec", "EXECABORT"),
-        ("get a", "1"),
-        ("get b", "nil"),
-        ("blpop q 0", "[q x]"),
-    ]);
-    client.expect(&[("multi", "OK"), ("incr a", "QUEUED"), ("expire a 90", "QUEUED")]);
-    client.expect(&[("exec", "[2 1]"), ("multi", "OK"), ("ping", "QUEUED"), ("exec", "[PONG]")]);
-    client.expect(&[("flushdb", "OK"), ("dbsize", "0")]);
-}
-
-#[test]
-fn the_flag_refuses_only_a_sort_that_uses_other_keys_and_names_its_exceptions() {
-    let cluster = cluster(1, &["--refuse-cross-key"]);
-    let mut client = Connection::new(&cluster, 0);
-    client.expect(&[("rpush q 2 1", "2"), ("sort q by nosort", "[2 1]")]);
-    client.expect(&[("sort_ro q get #", "[1 2]"), ("sort q get # get plain", "[1 nil 2 nil]")]);
-    for line in ["sort q by w*", "sort_ro q get # get w*", "sort q by nosort store r"] {
-        client.expect(&[(line, "CROSSSLOT")]);
-    }
-    for (first, name) in [("dynamo.put q - 1", "DYNAMO.PUT"), ("sort q get #", "SORT")] {
-        client.expect(&[("multi", "OK"), (first, "QUEUED"), ("expire q 90", "QUEUED")]);
-        let reply = client.ask("exec");
-        assert!(reply.contains("CROSSSLOT") && reply.contains(name), "{reply}");
     }
 }

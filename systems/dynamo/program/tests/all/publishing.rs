@@ -66,7 +66,7 @@ fn a_subscriber_that_does_not_read_is_closed() {
 /// command took a round trip of its own, the results would overtake the subscriptions.
 #[test]
 fn subscriptions_that_arrive_together_take_effect_together() {
-    for flags in [&[][..], &["--consistent"]] {
+    for flags in [crate::LEADERLESS, &[]] {
         let cluster = testkit::Cluster::prepared(crate::PROGRAM, 1, flags, |_| {});
         let [mut observer, mut subscriber] = [0, 0].map(|it| Connection::new(&cluster, it));
         let lines = String::from_iter((0..100).map(|number| format!("subscribe c{number}\r\n")));

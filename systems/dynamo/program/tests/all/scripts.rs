@@ -4,7 +4,7 @@ use dynamo_scripts::digest;
 use testkit::Cluster;
 
 use crate::connection::Connection;
-use crate::{PROGRAM, Single, cluster};
+use crate::{LEADERLESS, PROGRAM, Single, cluster};
 
 const INCREMENT: &str = "return redis.call('incr', KEYS[1])";
 
@@ -39,7 +39,7 @@ fn every_replica_gets_the_effects_of_a_script_and_none_of_one_that_was_stopped()
 
 #[test]
 fn only_the_scripts_of_eval_are_evicted() {
-    for flags in [&[][..], &["--consistent"]] {
+    for flags in [LEADERLESS, &[]] {
         let cluster = Cluster::prepared(PROGRAM, 1, flags, |_| {});
         let mut client = Connection::new(&cluster, 0);
         client.expect(&[("eval \"return -1\" 0", "-1"), ("script load \"return -1\"", "")]);
@@ -55,42 +55,44 @@ fn only_the_scripts_of_eval_are_evicted() {
 }
 
 #[test]
-fn without_a_leader_a_script_runs_on_one_key_and_any_other_has_no_effect() {
+fn without_a_leader_a_script_reads_one_key_and_writes_none() {
     const REFUSED: &str = "ERR This script";
+    const READ: &str = "return redis.call('get', KEYS[1])";
+    const NO_WRITES: &str = "ERR A leaderless cluster lets no script write";
     let cluster = cluster(3, &[]);
-    let by_digest = format!("evalsha {} 1 n", sha(INCREMENT));
+    let mut client = Connection::new(&cluster, 0);
+    client.expect(&[("set n 3", "OK")]);
+    let by_digest = format!("evalsha {} 1 n", sha(READ));
     for node in 0..3 {
         Connection::new(&cluster, node).expect(&[
             (&by_digest, "NOSCRIPT"),
-            (&format!("script load \"{INCREMENT}\""), &sha(INCREMENT)),
-            (&by_digest, &(node + 1).to_string()),
+            (&format!("script load \"{READ}\""), &sha(READ)),
+            (&by_digest, "3"),
+            (&format!("eval \"{INCREMENT}\" 1 n"), NO_WRITES),
         ]);
     }
-    let mut client = Connection::new(&cluster, 0);
-    let after_deleting = |rest: &str| format!("eval \"redis.call('del', 'n') {rest}\" 1 n");
+    let on_key = |source: &str| format!("eval \"{source}\" 1 n");
     client.expect(&[
         ("eval \"return {ARGV[1], #redis.call('time')}\" 0 a", "[a 2]"),
         ("eval \"return redis.call('get', 'n')\" 0", REFUSED),
-        (&format!("eval \"{INCREMENT}\" 2 n other"), REFUSED),
-        (&after_deleting("redis.pcall('get', 'other')"), REFUSED),
-        (&after_deleting("redis.pcall('rename', 'n', 'other')"), REFUSED),
-        (&after_deleting("redis.pcall('select', 1)"), REFUSED),
-        (&after_deleting("while true do end"), "ERR The script was stopped at its time limit"),
+        (&format!("eval \"{READ}\" 2 n other"), REFUSED),
+        (&on_key("redis.pcall('get', 'other')"), REFUSED),
+        (&on_key("redis.pcall('del', 'n')"), NO_WRITES),
+        (&on_key("redis.pcall('select', 1)"), REFUSED),
+        (&on_key("while true do end"), "ERR The script was stopped at its time limit"),
         ("eval_ro \"return redis.call('get', KEYS[1])\" 2 n n", "3"),
         ("multi", "OK"),
         ("incr n", "QUEUED"),
         ("evalsha none 1 n", "QUEUED"),
         (&by_digest, "QUEUED"),
-        ("exec", "[4 NOSCRIPT No matching script. Please use EVAL. 5]"),
-        ("dynamo.consistency linearizable", "OK"),
-        (&by_digest, "NOTLINEARIZABLE"),
+        ("exec", "[4 NOSCRIPT No matching script. Please use EVAL. 4]"),
     ]);
-    assert!(client.ask("eval 'return 1' 2 a b").contains("--consistent"));
+    assert!(client.ask("eval 'return 1' 2 a b").contains("--leaderless"));
 }
 
 #[test]
 fn a_script_reads_the_version_and_the_role_from_info() {
-    for flags in [&[][..], &["--consistent"]] {
+    for flags in [LEADERLESS, &[]] {
         let cluster = Cluster::prepared(PROGRAM, 1, flags, |_| {});
         Connection::new(&cluster, 0).expect(&[
             ("eval \"return redis.call('info'):match('redis_version:(%S+)')\" 0", "7.0.15"),

@@ -1,5 +1,7 @@
 //! Sentinel's discovery, and the health checks of a node without a leader.
 
+use std::time::Instant;
+
 use testkit::{Cluster, wait_for};
 
 use crate::connection::Connection;
@@ -76,7 +78,12 @@ fn a_leaderless_node_without_a_quorum_sends_only_sentinels_clients_away() {
         let mut cluster = cluster(3, &[]);
         let mut client = Connection::new(&cluster, 0);
         if uses_sentinel {
-            wait_for("a master", || master(&cluster, &mut client));
+            // redis-py finds its master with this command.
+            client.wait_for("sentinel masters", "flags master");
+        } else {
+            // StackExchange.Redis sends these to any server.
+            client.expect(&[("config get databases", "[databases")]);
+            client.wait_for("sentinel masters", "flags master");
         }
         cluster.kill(1);
         cluster.kill(2);
@@ -86,6 +93,11 @@ fn a_leaderless_node_without_a_quorum_sends_only_sentinels_clients_away() {
             client.expect(&[("ping", "MASTERDOWN"), ("role", "[slave"), ("hello 3", "LOADING")]);
         } else {
             client.wait_for("set a 1", "NOREPLICAS");
+            // A node sends clients away after 2 s without a quorum.
+            let began = Instant::now();
+            wait_for("3 s", || {
+                (client.ask("ping") != "PONG" || began.elapsed().as_secs() >= 3).then_some(())
+            });
             client.expect(&[("ping", "PONG"), ("dynamo.consistency r 1 w 1", "")]);
             client.expect(&[("set a 1", "OK")]);
         }

@@ -42,11 +42,12 @@ fn a_write_on_a_slow_thread_does_not_overtake_the_next_one_of_a_client_that_has_
 
 #[test]
 fn a_blocked_client_on_a_slow_thread_takes_no_element_after_it_has_left() {
-    let cluster = cluster(1, &["--client-threads=2"]);
+    let cluster = Cluster::prepared(PROGRAM, 1, &["--client-threads=2"], |_| {});
     let [mut pusher, mut neighbour, _other, mut worker] = connect(&cluster);
     worker.send("blpop jobs 0");
     pusher.wait_for("info clients", "blocked_clients:1");
-    neighbour.send(SPIN);
+    // A script would run at the leader. This keeps the thread busy, because nothing is replicated.
+    neighbour.send(&["command docs"; 20].join("\r\n"));
     pusher.expect(&[("ping", "PONG")]);
     drop(worker);
     pusher.expect(&[("rpush jobs a", "1")]);
@@ -56,26 +57,25 @@ fn a_blocked_client_on_a_slow_thread_takes_no_element_after_it_has_left() {
 
 #[test]
 fn blocked_clients_of_all_threads_are_served_in_order_before_the_pusher_goes_on() {
-    for cluster in both_modes() {
-        let [mut pusher, mut workers @ ..] = connect::<6>(&cluster);
-        for (index, worker) in workers.iter_mut().enumerate() {
-            worker.send("blpop jobs 0");
-            pusher.wait_for("info clients", &format!("blocked_clients:{}", index + 1));
-        }
-        pusher.send("rpush jobs 0 1 2 3 4 5\r\nlrange jobs 0 -1");
-        assert_eq!([pusher.receive(), pusher.receive()], ["6", "[5]"]);
-        for (index, worker) in workers.iter_mut().enumerate() {
-            assert_eq!(worker.receive(), format!("[jobs {index}]"));
-        }
+    let cluster = Cluster::prepared(PROGRAM, 1, &[FLAG], |_| {});
+    let [mut pusher, mut workers @ ..] = connect::<6>(&cluster);
+    for (index, worker) in workers.iter_mut().enumerate() {
+        worker.send("blpop jobs 0");
+        pusher.wait_for("info clients", &format!("blocked_clients:{}", index + 1));
+    }
+    pusher.send("rpush jobs 0 1 2 3 4 5\r\nlrange jobs 0 -1");
+    assert_eq!([pusher.receive(), pusher.receive()], ["6", "[5]"]);
+    for (index, worker) in workers.iter_mut().enumerate() {
+        assert_eq!(worker.receive(), format!("[jobs {index}]"));
     }
 }
 
 #[test]
 fn pipelines_transactions_and_scripts_of_all_threads_keep_their_order_and_are_all_counted() {
     const ROUNDS: usize = 20;
-    let round = "incr n\r\nmulti\r\nincr n\r\nincr n\r\nexec\r\n\
-        eval \"return redis.call('incr', KEYS[1])\" 1 n";
-    for cluster in both_modes() {
+    let lasts = ["incr n", "eval \"return redis.call('incr', KEYS[1])\" 1 n"];
+    for (cluster, last) in both_modes().zip(lasts) {
+        let round = &*format!("incr n\r\nmulti\r\nincr n\r\nincr n\r\nexec\r\n{last}");
         thread::scope(|scope| {
             for mut client in connect::<THREADS>(&cluster) {
                 scope.spawn(move || {

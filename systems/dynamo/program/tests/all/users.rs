@@ -40,9 +40,15 @@ fn check_users(mut cluster: Cluster) {
         ("del a", "QUEUED"),
     ]);
     let mut blocked = log_in(&cluster, 1);
-    blocked.send("blpop al 0");
+    let has_pops = admin.ask("info server").contains("synod_mode:consistent");
+    if has_pops {
+        blocked.send("blpop al 0");
+    }
     admin.expect(&[("acl setuser ann resetkeys", "OK")]);
-    assert!(blocked.receive().starts_with("NOPERM"));
+    if has_pops {
+        assert!(blocked.receive().starts_with("NOPERM"));
+    }
+    blocked.wait_for("llen al", "NOPERM");
     ann.expect(&[("exec", "EXECABORT")]);
     admin.expect(&[("get a", "1"), ("acl setuser default >root", "OK")]);
 
@@ -123,15 +129,15 @@ fn a_leaderless_cache_never_evicts_its_users() {
 }
 
 #[test]
-fn info_counts_keys_and_commands_and_a_metric_counts_those_that_are_not_atomic() {
+fn info_counts_keys_and_commands() {
     let cluster = cluster(1, &["--max-clients=77"]);
     let mut client = Connection::new(&cluster, 0);
     client.expect(&[
         ("config resetstat", "OK"),
         ("set a 1 ex 100", "OK"),
-        ("set b 1 nx", "OK"),
+        ("set b 1", "OK"),
         ("mget a b c", "[1 1 nil]"),
-        ("lpop a", "WRONGTYPE"),
+        ("lrem a 0 x", "WRONGTYPE"),
         ("get", "ERR wrong number"),
         ("memory usage c", "nil"),
         ("config set maxclients 77", "OK"),
@@ -146,9 +152,6 @@ fn info_counts_keys_and_commands_and_a_metric_counts_those_that_are_not_atomic()
         "errorstat_WRONGTYPE:count=1",
     ];
     lines.iter().for_each(|line| assert!(info.contains(line), "{line} is not in {info}"));
-    wait_for_gauges(&ports(&cluster), &[("non_atomic_commands_total", 2)]);
-    client.expect(&[("zincrby ranks 1 a", "1")]);
-    wait_for_gauges(&ports(&cluster), &[("non_atomic_commands_total", 3)]);
 }
 
 #[test]

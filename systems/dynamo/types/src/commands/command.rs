@@ -161,7 +161,7 @@ pub(super) fn index(at: i8, words: &[Bytes]) -> usize {
 /// Returns the error for something that a cluster without a leader lacks.
 pub(super) fn needs_leader(what: &str, why: &str) -> Reply {
     error(format_args!(
-        "{what} is not supported: {why}. A cluster that was founded with --consistent has it."
+        "{what} is not supported: {why}. A cluster that was founded without --leaderless has it."
     ))
 }
 

@@ -129,7 +129,7 @@ fn check_dump(edit: &Edit) -> Result<(), Reply> {
         return Ok(());
     }
     let why = "TOOLARGE Without a leader, this command cannot read so large a key at once. Read it \
-        in ranges or with a scan, or use --consistent.";
+        in ranges or with a scan, or use a consistent cluster.";
     Err(Reply::Error(why.into()))
 }
 

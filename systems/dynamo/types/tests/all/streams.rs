@@ -105,7 +105,7 @@ fn without_a_leader_no_command_and_no_payload_makes_a_stream() {
     let others = ["xadd s * a 1", "xgroup create s g 0 mkstream"].map(words);
     for command in restores.iter().chain(&others) {
         let mut replica = Replica::new(1);
-        assert!(replica.execute(command).to_string().contains("--consistent"));
+        assert!(replica.execute(command).to_string().contains("--leaderless"));
         assert!(replica.object.is_empty());
     }
 }

@@ -36,7 +36,8 @@ const MODE_POINTS: [(&str, &str); 4] = [
 ];
 
 /// The name and the flags of each mode.
-const MODE_FLAGS: [(&str, &[&str]); 2] = [("leaderless", &[]), ("consistent", &["--consistent"])];
+const MODE_FLAGS: [(&str, &[&str]); 2] =
+    [("leaderless", &["--leaderless"]), ("consistent", &["--consistent"])];
 
 /// The fills after which a benchmark fails if none has added anything.
 const FILL_ATTEMPTS: usize = 3;
@@ -143,8 +144,9 @@ struct Cluster {
 }
 
 impl Cluster {
+    /// Starts a cluster of Redis, or a leaderless one.
     fn start(program: &Path, is_peer: bool, count: u16, profile: Option<&Path>) -> Result<Cluster> {
-        Cluster::start_with(program, is_peer, count, profile, &[])
+        Cluster::start_with(program, is_peer, count, profile, &["--leaderless"])
     }
 
     /// Starts a cluster whose nodes of Synod have further flags.

@@ -31,7 +31,7 @@ const CURRENT_VALKEY: &str = "valkey-server=9.1.0";
 const PARTS: [&str; 3] = ["differential", "tcl", "applications"];
 
 /// The flags of the two modes.
-const MODES: [&[&str]; 2] = [&[], &["--consistent"]];
+const MODES: [&[&str]; 2] = [&["--leaderless"], &[]];
 
 /// The applications that CI runs. They use scripts, blocking pops, locks and publishing.
 const QUICK_APPLICATIONS: [&str; 4] = ["bullmq", "django-redis", "socket.io", "sentinel"];
@@ -86,9 +86,7 @@ pub fn suite(program: &Path, options: &SuiteOptions) -> Result<()> {
         }
         _ => {
             install::debian("tclsh", "tcl")?;
-            MODES.into_iter().try_for_each(|mode| {
-                script("python3".into(), "suite", program)?.arg(source()?).args(mode).run()
-            })
+            script("python3".into(), "suite", program)?.arg(source()?).run()
         }
     })
 }

@@ -14,7 +14,8 @@ pub const CORES: Benchmark = Benchmark {
     round: |round, samples| round.contenders.iter().try_for_each(|it| cores(round, it, samples)),
 };
 
-const MODES: [(&str, &[&str]); 2] = [("leaderless", &[]), ("consistent", &["--consistent"])];
+const MODES: [(&str, &[&str]); 2] =
+    [("leaderless", &["--leaderless"]), ("consistent", &["--consistent"])];
 
 /// The requests for each of --seconds.
 const REQUESTS_PER_SECOND: u64 = 20_000;

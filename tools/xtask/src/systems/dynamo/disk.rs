@@ -47,7 +47,7 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
     let memory = format!("--data-memory-bytes={}", round.size.memory_mib() << 20);
     // The nodes share the cores, so one that is slow must not count as failed.
     let timers = ["--heartbeat-interval=100", "--election-timeout=10000"];
-    let flags = [&memory, "--max-data-bytes=1000000000000", timers[0], timers[1]];
+    let flags = [&memory, "--leaderless", "--max-data-bytes=1000000000000", timers[0], timers[1]];
     let mut cluster = Cluster::start(&contender.program, |node| _ = node.args(flags))?;
     let port = cluster.ports[0];
     let keys = (round.size.large_mib() << 20) / VALUE_BYTES;

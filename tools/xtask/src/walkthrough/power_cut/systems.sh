@@ -123,7 +123,7 @@ etcd_read() {
 
 dynamo_deploy() {
     local settings=("requirepass-file = \"/var/lib/$unit/$unit.logins\"")
-    [ "$system" = dynamo ] || settings+=("consistent = true")
+    [ "$system" != dynamo ] || settings+=("leaderless = true")
     REDISCLI_AUTH=$(openssl rand -hex 16 | tee "secrets/$unit.logins")
     export REDISCLI_AUTH
     start_like_spanner 6379 "${settings[@]}"

@@ -2,7 +2,6 @@
 //! page of the console.
 
 pub mod config;
-pub mod hazards;
 pub mod info;
 pub mod latency;
 pub mod monitors;

@@ -106,7 +106,7 @@ impl Settings {
                     percentiles(value).ok_or("expected up to 32 numbers from 0 to 100")?;
             }
             Notifications::NAME if self.notifications.is_none() => {
-                return Err("keyspace notifications are not supported without --consistent");
+                return Err("keyspace notifications are not supported with --leaderless");
             }
             Notifications::NAME => self.notifications = Some(Notifications::parse(value)?),
             _ => return Err("can't set immutable config: the flags of a node configure it"),

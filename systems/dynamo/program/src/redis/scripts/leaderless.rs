@@ -1,18 +1,20 @@
-//! Scripts without a leader. One with a key runs at that key's coordinator, and one without keys at
-//! the node of its client. Each node stores scripts in its memory, and sends them with each call.
+//! Scripts without a leader, which can only read. One with a key runs at that key's coordinator,
+//! and one without keys at the node of its client. Each node stores scripts in its memory, and
+//! sends them with each call.
 
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use dynamo::connection::Hazard;
 use dynamo::node::{Ending, Engine, Host};
 use dynamo_scripts::{Limits, Script};
-use dynamo_types::commands::{self, arity_error, error, grows};
+use dynamo_types::commands::{self, Access, arity_error, error};
 use dynamo_types::{Reply, Tree};
 
 use super::guard::{self, Target};
 use super::library::{self, Library};
 use super::syntax::{Command, Run, parse};
-use crate::redis::caller::{Caller, explain_unknown, no_room};
+use crate::redis::caller::{Caller, explain_unknown};
 use crate::redis::decoder::Words;
 use crate::redis::errors::unexpected;
 use crate::redis::mailbox::lock;
@@ -31,7 +33,6 @@ pub const ENGINE: Engine = Engine(|words, host| {
 /// What a script can reach: its one key, if it has one.
 struct Scope<'a, 'b, 'c> {
     key: Option<(&'a Bytes, &'a mut Host<'b, 'c>)>,
-    refusal: Option<Reply>,
 }
 
 /// Returns the key of a command that runs a script on exactly one.
@@ -85,12 +86,9 @@ impl Caller<'_> {
     fn pack(&self, key: &Bytes, mut words: Words) -> Result<Words, Reply> {
         let Command::Run(run) = parse(&words)? else { return Err(unexpected()) };
         let script = library::resolve(&mut *lock(&self.front.scripts), &run, LIMITS)?;
-        let may_write = !run.is_read_only && !script.flags().is_some_and(|flags| flags.no_writes);
-        let room = self.front.cluster.status().health().check_room();
-        let refusal = room.err().map(|why| no_room(why).to_string()).unwrap_or_default();
         words[1] = script.source().clone();
-        let context = [script.digest().clone(), self.rights(), refusal.into()];
-        Ok(commands::script(key, may_write, context.into_iter().chain(words)))
+        let context = [script.digest().clone(), self.rights(), Bytes::new()];
+        Ok(commands::script(key, false, context.into_iter().chain(words)))
     }
 
     fn run_here(&self, words: &[Bytes]) -> Result<Reply, Reply> {
@@ -99,7 +97,7 @@ impl Caller<'_> {
             Command::Manage(command) => Ok(library::manage(&mut *lock(scripts), command, LIMITS)),
             Command::Run(run @ Run { keys: [], .. }) => {
                 let script = library::resolve(&mut *lock(scripts), &run, LIMITS)?;
-                let mut scope = Scope { key: None, refusal: None };
+                let mut scope = Scope { key: None };
                 guard::run(&script, &run, &self.rights(), LIMITS, &mut scope)
             }
             Command::Run(_) => Err(needs_leader("This script declares several keys")),
@@ -108,19 +106,15 @@ impl Caller<'_> {
 }
 
 /// Runs a script at the coordinator of its key. The words are its digest, the rights of its user,
-/// the error of a full disk or nothing, and the client's command with the source in it.
+/// a word that is not used, and the client's command with the source in it.
 fn coordinate(words: &[Bytes], host: &mut Host<'_, '_>) -> Result<Reply, Reply> {
-    let [digest, rights, refusal, command @ ..] = words else { return Err(unexpected()) };
+    let [digest, rights, _, command @ ..] = words else { return Err(unexpected()) };
     let (Command::Run(run), Some(key)) = (parse(command)?, only_key(command)) else {
         return Err(unexpected());
     };
     let script = Script::new(digest.clone(), run.script.clone())?;
     let limits = Limits { time: host.time_limit(), ..LIMITS };
-    let refusal = match &refusal[..] {
-        [] => host.refusal(),
-        text => Some(Reply::Error(String::from_utf8_lossy(text).into())),
-    };
-    guard::run(&script, &run, rights, limits, &mut Scope { key: Some((key, host)), refusal })
+    guard::run(&script, &run, rights, limits, &mut Scope { key: Some((key, host)) })
 }
 
 impl Target for Scope<'_, '_, '_> {
@@ -133,14 +127,13 @@ impl Target for Scope<'_, '_, '_> {
             (Known::Own("ping"), [], _) => Ok(Reply::Status("PONG".into())),
             (Known::Own("ping" | "echo"), [text], _) => Ok(Reply::Bulk(text.clone())),
             (Known::Own("ping"), ..) => Ok(arity_error("ping")),
+            (Known::Keys(command), ..) if command.access != Access::Read => {
+                Err(Hazard::Script.error())
+            }
             (Known::Keys(command), _, Some((key, host)))
                 if command.only_key(&words) == Some(key) =>
             {
-                match &self.refusal {
-                    // As of a transaction, no part takes effect.
-                    Some(refusal) if grows(&words) => Err(refusal.clone()),
-                    _ => host.call(&words),
-                }
+                host.call(&words)
             }
             _ => Err(needs_leader(&format!(
                 "This script calls {} on something else than the one key that it declares",
@@ -150,12 +143,10 @@ impl Target for Scope<'_, '_, '_> {
     }
 
     fn refusal(&self) -> Option<Reply> {
-        self.refusal.clone()
+        None
     }
 
-    fn allow_growth(&mut self) {
-        self.refusal = None;
-    }
+    fn allow_growth(&mut self) {}
 }
 
 impl Library for Tree<Bytes, Bytes> {
@@ -178,7 +169,7 @@ impl Library for Tree<Bytes, Bytes> {
 
 fn needs_leader(what: &str) -> Reply {
     error(format_args!(
-        "{what}. Without a leader, only one key changes atomically, so nothing has changed. A \
-         cluster that was founded with --consistent runs scripts on any keys."
+        "{what}. Without a leader, a script can read only one key. A cluster that was founded \
+         without --leaderless runs scripts on any keys."
     ))
 }
