@@ -75,7 +75,7 @@ impl<M: ThreadSafeMachine, O: ServedOrder<Command = Ordered<M>>> OverOrder<M, O>
         setup.sole_founder_of = place.is_sole_founder().then_some(place.cluster);
         let founders = NodeSet::first(setup.founders.len());
         let order = Self::order(seat(me), founders, config.timing);
-        Membership::new(setup, Replica::new(seat(me), founders, order))
+        Membership::new(setup, Replica::new(seat(me), founders, order).recording_time())
             .with_voter_limit(config.max_voters.map(VoterLimit::new))
     }
 

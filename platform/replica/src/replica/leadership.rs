@@ -2,6 +2,9 @@
 
 use model::{Moment, NodeId};
 
+/// The milliseconds between a new leader's records of the time: a quarter of the shortest lease.
+const MIN_RECORD_INTERVAL: u64 = 512;
+
 /// The current term and its leader.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Leadership {
@@ -45,5 +48,17 @@ impl Leadership {
     pub fn time(&self, now: Moment) -> u64 {
         let (since, time) = self.since;
         time + now.0.saturating_sub(since.0) / 1_000_000
+    }
+
+    /// Returns when a leader writes the time to the log next, given the latest time there.
+    ///
+    /// Its successor continues from that time. The interval grows to at most a quarter of the time
+    /// for which this node has led. So deadlines approach although leaders change often, and an
+    /// idle leader writes only about 70 entries in its first day.
+    pub fn next_record(&self, recorded: u64) -> u64 {
+        let (_, began) = self.since;
+        let tenure = recorded.saturating_sub(began);
+        let interval = ((tenure + 1).next_power_of_two() / 8).max(MIN_RECORD_INTERVAL);
+        began + (tenure / interval + 1) * interval
     }
 }

@@ -72,6 +72,9 @@ pub struct Limits {
     pub commands_at_once: usize,
     /// The number of items that a batch of reads visits at once; see [`ITEMS_AT_ONCE`].
     pub items_at_once: usize,
+    /// Whether a leader writes the time to the log while a deadline is pending. Without that, each
+    /// change of the leader extends all deadlines by the time since the last command.
+    pub records_time: bool,
 }
 
 impl Limits {
@@ -102,6 +105,7 @@ impl Default for Limits {
             kept_weight: KEPT_WEIGHT,
             commands_at_once: COMMANDS_AT_ONCE,
             items_at_once: ITEMS_AT_ONCE,
+            records_time: false,
         }
     }
 }

@@ -131,6 +131,12 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         Replica::with_limits(me, founders, order, M::default(), Limits::default())
     }
 
+    /// Returns this replica with [`Limits::records_time`].
+    pub fn recording_time(mut self) -> Self {
+        self.limits.records_time = true;
+        self
+    }
+
     /// Creates a replica with these limits and this empty machine.
     pub fn with_limits(
         me: NodeId,

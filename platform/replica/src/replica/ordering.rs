@@ -136,11 +136,10 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         {
             return;
         }
-        let Some((at, body)) = self.state.machine.due() else { return };
+        let Some((at, command)) = self.next_own_command() else { return };
         let now = self.leadership.time(self.working_time(out.now()));
         if now >= at {
-            let origin = Origin { node: self.me, incarnation: self.incarnation.number, number: 0 };
-            if self.propose(Command { origin, time: 0, body }, out) {
+            if self.propose(command, out) {
                 self.leadership.due.proposed = (self.leadership.term, self.order.last_slot());
                 // The order has been flushed already. The timer causes the next flush.
                 out.set(Timer::Due, Duration::ZERO..Duration::ZERO);
@@ -150,6 +149,20 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             let delay = Duration::from_millis(at - now);
             out.set(Timer::Due, delay..delay);
         }
+    }
+
+    /// Returns the next command that no client asks for, and when it is due.
+    fn next_own_command(&self) -> Option<(u64, Command<M::Command>)> {
+        let (at, body) = self.state.machine.due()?;
+        let record_at = self.leadership.next_record(self.state.time);
+        if self.limits.records_time
+            && record_at < at
+            && let Some(record) = Self::time_record()
+        {
+            return Some((record_at, record));
+        }
+        let origin = Origin { node: self.me, incarnation: self.incarnation.number, number: 0 };
+        Some((at, Command { origin, time: 0, body }))
     }
 
     /// Sends all unsent reads to the order as one batch.

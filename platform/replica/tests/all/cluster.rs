@@ -31,6 +31,13 @@ pub const HEAVY: u64 = 1 << 20;
 /// The command after which the state has a size of 800 MiB.
 pub const GROW: u64 = 1 << 60;
 
+/// The command that sets a deadline, and the milliseconds of the log at which that passes.
+pub const LEASE: u64 = 1 << 50;
+pub const LEASE_END: u64 = 15_000;
+
+/// The command that ends the lease.
+const EXPIRE: u64 = LEASE + 1;
+
 /// A machine that adds its commands up.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Sum(pub u64);
@@ -60,8 +67,12 @@ impl Machine for Sum {
     }
 
     fn apply(&mut self, command: u64, _: u64) -> u64 {
-        self.0 += command;
+        self.0 = if command == EXPIRE { 0 } else { self.0 + command };
         self.0
+    }
+
+    fn due(&self) -> Option<(u64, u64)> {
+        (self.0 == LEASE).then_some((LEASE_END, EXPIRE))
     }
 
     fn query(&self, _: &u64) -> u64 {

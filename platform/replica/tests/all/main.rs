@@ -1,6 +1,7 @@
 //! Tests of the replica with the tools of the lab.
 
 mod cluster;
+mod deadlines;
 mod directory;
 mod fleet;
 mod forwards;

@@ -27,7 +27,8 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     events: &Sender<NodeEvent>,
 ) -> Result<(Replica<O, M>, Log), LogError> {
     log::check_folder(&config.data)?;
-    let new = || adapt(Replica::new(seat(config.me), config.founders(), order.clone()));
+    let new =
+        || adapt(Replica::new(seat(config.me), config.founders(), order.clone()).recording_time());
     let check = |replica: &Replica<O, M>| setup.map_or(Ok(()), |it| it.check_founders(replica));
     let records = |replica: &Replica<O, M>| replica.checkpoint().records();
     let report = |event: node::Event| _ = events.send(event.into()); // The receiver may be gone.

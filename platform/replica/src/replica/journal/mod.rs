@@ -105,6 +105,11 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
         }
     }
 
+    /// Returns a command that only carries the time of the log: a clock that replaces no other.
+    pub(super) fn time_record() -> Option<Command<M::Command>> {
+        Label { slot: 0, value: 1 }.command::<M>(CLOCK)
+    }
+
     /// Returns the command with which a survivor drops the name, if the log has one.
     pub(crate) fn drop_name(&self) -> Option<Command<M::Command>> {
         self.journal.end.name()?;

@@ -221,6 +221,7 @@ impl StoreLimits {
         O: Order<Command = Ordered>,
     {
         let limits = Limits {
+            records_time: false,
             retry_interval: self.retry_interval,
             max_open_batches: self.open_batches,
             forward_weight: self.forward_weight,
