@@ -31,6 +31,7 @@ ETCD, ETCDCTL, ETCDUTL = (
     for name in ["etcd", "etcdctl", "etcdutl"]
 )
 URL, PEER = (f"http://127.0.0.1:{ARGUMENTS.port + offset}" for offset in [0, 1])
+SAME_REVISION = "--bump-revision=0"
 FOUNDER = ["--name=a", f"--initial-cluster=a={PEER}", f"--initial-advertise-peer-urls={PEER}"]
 PORTS = [f"--listen-client-urls={URL}", f"--advertise-client-urls={URL}", f"--listen-peer-urls={PEER}"]
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -157,10 +158,10 @@ def to_synod():
         expected = content()
         etcdctl("snapshot", "save", "etcd.db")
         run(SYNOD, "migrate", URL, "--user=root:secret", "--data-dir=migrated", *FOUNDER)
-    run(SYNOD, "restore", "etcd.db", "--data-dir=restored", *FOUNDER)
+    run(SYNOD, "restore", "etcd.db", SAME_REVISION, "--data-dir=restored", *FOUNDER)
     command = [SYNOD, "serve", "--data-dir=etcd", *FOUNDER, *PORTS]
     refusal = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    run(SYNOD, *shlex.split(refusal.stderr.split("`")[1])[1:])
+    run(SYNOD, *shlex.split(refusal.stderr.split("`")[1])[1:], SAME_REVISION)
     for data in ["migrated", "restored", "etcd/synod"]:
         with node([SYNOD, "serve"], data):
             expect(expected, f"Synod in {data}")
@@ -186,7 +187,7 @@ def to_etcd():
         expected = content()
         etcdctl("snapshot", "save", "again.db")
     run(tool, "snapshot", "status", "again.db")
-    run(SYNOD, "restore", "again.db", "--data-dir=again", *FOUNDER)
+    run(SYNOD, "restore", "again.db", SAME_REVISION, "--data-dir=again", *FOUNDER)
     with node([SYNOD, "serve"], "again"):
         expect(expected, "Synod after the round trip")
 

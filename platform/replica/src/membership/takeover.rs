@@ -41,23 +41,13 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Membership<O, M> {
     /// leads to; see [`Machine::skip_lost_history`].
     pub fn take_over(&mut self, leader: &SoleLeader<O>, is_repeated: bool) -> TakeoverReport {
         let founders = self.setup.founders.clone();
-        let mut survivor = self.replica.survivor(leader, self.setup.me, founders, is_repeated);
-        if !is_repeated {
-            // A log without other members may be an older copy, which has lost history too.
-            survivor.settled_voters = None;
-        }
+        let survivor = self.replica.survivor(leader, self.setup.me, founders, is_repeated);
         let former = survivor.directory.clone();
         let last_slot = survivor.last_slot;
         let (decision, _) = survivor.decide();
         let mut losses = Vec::new();
         if let Takeover::Commit(changes) = &decision {
-            for record in self.replica.takeover_records(leader, changes.clone()) {
-                self.replica.recover(record);
-            }
-            let is_applied = self.replica.applied() == self.replica.order().last_slot();
-            assert!(is_applied, "The checkpoint must leave no entry for a later member to replay.");
-            let time = self.replica.time();
-            losses.extend(self.machine_mut().skip_lost_history(time).map(Into::into));
+            losses.extend(self.replica.go_on_alone(leader, changes.clone()).map(Into::into));
         }
         TakeoverReport { decision, former, last_slot, losses }
     }
@@ -78,16 +68,32 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Replica<O, M> {
             me,
             founders,
             directory: self.machine().directory().cloned().unwrap_or_default(),
-            settled_voters: self.order().settled_voters(),
+            // A log without other members may be an older copy, which has lost history too.
+            settled_voters: if is_repeated { self.order().settled_voters() } else { None },
             last_slot: self.order().last_slot(),
             is_repairing: self.is_repairing(),
             is_repeated,
         }
     }
 
-    /// Returns the records with which this replica commits these changes as the only voter. A crash
-    /// must leave all of them or none.
-    pub fn takeover_records(
+    /// Commits these changes as the only voter, and calls [`Machine::skip_lost_history`], whose
+    /// sentence it returns. Only memory changes: the caller replaces the log with a checkpoint.
+    pub fn go_on_alone(
+        &mut self,
+        leader: &SoleLeader<O>,
+        changes: Vec<MemberChange>,
+    ) -> Option<&'static str> {
+        for record in self.takeover_records(leader, changes) {
+            self.recover(record);
+        }
+        let is_applied = self.applied() == self.order().last_slot();
+        assert!(is_applied, "The checkpoint must leave no entry for a later member to replay.");
+        let time = self.time();
+        self.machine_mut().skip_lost_history(time)
+    }
+
+    /// Returns the records with which this replica commits these changes as the only voter.
+    fn takeover_records(
         &self,
         leader: &SoleLeader<O>,
         changes: Vec<MemberChange>,

@@ -55,14 +55,16 @@ pub struct Target {
     /// The protocol that will order the commands of the new cluster
     #[arg(long, default_value_t, value_parser = crate::serve::order())]
     order: StoreOrder,
-    /// Raise the revision by this much, past all that clients remember. Needs --mark-compacted
-    #[arg(long, default_value_t = 0, value_name = "REVISIONS")]
-    bump_revision: u64,
-    /// Compact all revisions before the raised one, so that watchers read all keys again
+    /// Raise the revision by this much, past all that clients remember, and compact the earlier
+    /// ones. 0 keeps the history, and is safe only if the old cluster has no later write [default:
+    /// 1000000000000; 0 for migrate]
+    #[arg(long, value_name = "REVISIONS")]
+    bump_revision: Option<u64>,
+    /// As in etcdutl. A --bump-revision above 0 implies it
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true",
-        default_value = "false", value_name = "BOOL", hide_default_value = true,
-        value_parser = clap::builder::BoolishValueParser::new(), action = clap::ArgAction::Set)]
-    mark_compacted: bool,
+        value_name = "BOOL", value_parser = clap::builder::BoolishValueParser::new(),
+        action = clap::ArgAction::Set)]
+    mark_compacted: Option<bool>,
     /// Prepare only the directory of this node, for `synod serve` with the same --node and
     /// --cluster. Restore the same backup on each machine
     #[arg(long, requires = "cluster")]
@@ -78,6 +80,15 @@ pub struct Target {
     /// The directory of the log's segments, if it is not the data directory
     #[arg(long, value_name = "DIR")]
     wal_dir: Option<String>,
+}
+
+/// Where the content of a new cluster comes from.
+#[derive(Clone, Copy)]
+pub enum Origin {
+    /// Clients may have seen later revisions.
+    Backup,
+    /// A cluster that has no later revision.
+    IdleCluster,
 }
 
 impl Restore {
@@ -96,22 +107,25 @@ impl Restore {
             print_notice("--initial-memory-map-size has no effect: no file is mapped");
         }
         if !self.check {
-            self.target.check()?;
+            self.target.check(Origin::Backup)?;
         }
         let check = if self.skip_hash_check { HashCheck::Skipped } else { HashCheck::Required };
         let backup = Backup::read(&self.file, check).map_err(fail)?;
-        let summary =
-            if self.check { describe(&backup).intact() } else { self.target.restore(backup)? };
+        let summary = if self.check {
+            describe(&backup).intact()
+        } else {
+            self.target.restore(backup, Origin::Backup)?
+        };
         summary.print("etcd", &self.file, self.json)
     }
 }
 
 impl Target {
     /// Checks the flags and the folders, before the long work on the backup.
-    pub fn check(&self) -> Result<(), Failure> {
-        if self.mark_compacted != (self.bump_revision > 0) {
+    pub fn check(&self, origin: Origin) -> Result<(), Failure> {
+        if self.mark_compacted.is_some_and(|is_set| is_set != (self.bump(origin) > 0)) {
             return Err(Failure::new(
-                "--mark-compacted and a --bump-revision above 0 need each other: give both or none",
+                "--mark-compacted must be true exactly if --bump-revision is above 0. Leave it out",
             ));
         }
         let of_serve = std::env::var_os("ETCD_DATA_DIR").filter(|folder| !folder.is_empty());
@@ -145,9 +159,10 @@ impl Target {
     }
 
     /// Prepares the folders with the content of a backup, and returns how to start the cluster.
-    pub fn restore(&self, mut backup: Backup) -> Result<Summary, Failure> {
-        if self.mark_compacted {
-            backup.bump_revision(self.bump_revision).map_err(fail)?;
+    pub fn restore(&self, mut backup: Backup, origin: Origin) -> Result<Summary, Failure> {
+        let bump = self.bump(origin);
+        if bump > 0 {
+            backup.bump_revision(bump).map_err(fail)?;
         }
         let mut text = match self.single_node()? {
             Some(founder) => self.restore_node(&backup, founder)?,
@@ -163,6 +178,14 @@ impl Target {
             );
         }
         Ok(describe(&backup).worded(|_| text))
+    }
+
+    /// Returns the number of revisions that the new cluster skips.
+    fn bump(&self, origin: Origin) -> u64 {
+        self.bump_revision.unwrap_or(match origin {
+            Origin::Backup => server::SKIPPED_REVISIONS.unsigned_abs(),
+            Origin::IdleCluster => 0,
+        })
     }
 
     /// Returns the folder of the segments, unless it is the data folder.

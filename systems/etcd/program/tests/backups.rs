@@ -83,7 +83,30 @@ async fn a_directory_of_format_1_is_saved_whole_and_stays_as_it_is() {
         let (code, output) = run(data.parent().unwrap(), &line);
         assert_eq!(code, 0, "{output}");
     });
-    assert_eq!(content(&mut cluster.client(0).await).await, "11: a=2 b=2 c=1 late=1 restarted=1");
+    assert_eq!(
+        content(&mut cluster.client(0).await).await,
+        "1000000000011: a=2 b=2 c=1 late=1 restarted=1"
+    );
+}
+
+#[tokio::test]
+async fn migrate_refuses_a_cluster_that_still_takes_writes() {
+    let cluster = Cluster::new(1);
+    let mut writer = cluster.client(0).await;
+    let line = format!("synod migrate http://{} --data data --nodes 1", cluster.endpoint(0));
+    let refused = tokio::task::spawn_blocking(move || {
+        // On a busy machine, no write may fall into one attempt.
+        testkit::wait_for("a refusal", || {
+            let folder = tempfile::tempdir().unwrap();
+            let (code, output) = run(folder.path(), &line);
+            assert_eq!(folder.path().join("data").exists(), code == 0, "{output}");
+            (code != 0).then_some(output)
+        })
+    });
+    while !refused.is_finished() {
+        writer.put("busy", "", None).await.unwrap();
+    }
+    assert!(refused.await.unwrap().contains("still takes writes"));
 }
 
 #[tokio::test]
@@ -150,7 +173,7 @@ async fn the_folder_of_etcd_is_refused_with_a_command_that_works() {
         fs::rename(folder.join("etcd/synod"), data).unwrap();
     });
     let mut root = log_in(&cluster, "root", "secret").await;
-    assert_eq!(content(&mut root).await, "10: a=2 b=2 c=1 leased=x");
+    assert_eq!(content(&mut root).await, "1000000000010: a=2 b=2 c=1 leased=x");
 }
 
 #[test]
@@ -158,8 +181,8 @@ fn a_restore_that_fails_leaves_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let one = "--name a --initial-cluster a=http://127.0.0.1:1";
     for (flags, advice) in [
-        ("--bump-revision 5".into(), "--mark-compacted"),
-        ("--mark-compacted".into(), "--bump-revision"),
+        ("--bump-revision 5 --mark-compacted=false".into(), "--mark-compacted"),
+        ("--mark-compacted --bump-revision 0".into(), "--bump-revision"),
         ("--bump-revision 9223372036854775807 --mark-compacted".into(), "at most"),
         ("--wal-dir wal".into(), "one node"),
         ("--node 3 --cluster 7 --wal-dir wal".into(), "not one of"),
@@ -225,7 +248,7 @@ async fn serve_named(folder: &Path, port: u16, flags: &str) -> String {
 #[tokio::test]
 async fn a_node_with_the_flags_of_etcd_moves_its_data_and_then_its_segments() {
     let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(1));
-    let (folder, expected) = (folder.path(), "10: a=2 b=2 c=1 leased=x");
+    let (folder, expected) = (folder.path(), "1000000000010: a=2 b=2 c=1 leased=x");
     let [clients, peers] = [port, port + 1].map(|port| format!("http://127.0.0.1:{port}"));
     let flags = format!(
         "--name=a --listen-client-urls={clients} --advertise-client-urls={clients} \

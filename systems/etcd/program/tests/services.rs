@@ -130,7 +130,13 @@ async fn a_new_cluster_begins_with_a_backup() {
             (revision, kvs.collect::<Vec<_>>())
         }
     };
-    assert_eq!(all(&mut other).await, all(&mut client).await);
+    client.put("lost", "", None).await.unwrap();
+    let lost = client.delete("lost", None).await.unwrap().header().unwrap().revision();
+    let (revision, kvs) = all(&mut other).await;
+    assert_eq!(kvs, all(&mut client).await.1);
+    assert!(revision > lost, "No revision is used twice.");
+    let at_lost = other.get("key0", Some(GetOptions::new().with_revision(lost))).await;
+    assert!(at_lost.unwrap_err().to_string().contains("compacted"));
     assert_eq!(other.leases().await.unwrap().leases().len(), 1);
 }
 

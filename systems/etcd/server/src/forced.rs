@@ -1,21 +1,20 @@
 //! `--force-new-cluster`: makes the survivor of a cluster without a majority its only member.
 //!
-//! [`replica::joiner::Survivor`] decides. The records form one frame, so a crash leaves all of them
-//! or none.
+//! [`replica::joiner::Survivor`] decides. A checkpoint replaces the log in one step, so the
+//! revision can jump without a command for that.
 
 use std::sync::mpsc::Sender;
 
 use model::order::Order;
 use node::forced::{self, LastUse, refusal};
 use replica::SoleLeader;
-use replica::joiner::Takeover;
+use replica::joiner::{Roster, Takeover};
 use store::etcd::{self, Etcd};
 use store::{Command, Directory};
 
 use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::event_loop::encode;
 use crate::options::Options;
 use crate::recovery::recover;
 use crate::roster;
@@ -38,26 +37,40 @@ pub fn prepare<O: Order<Command = Command<etcd::Command>>>(
         return Err(refusal(&format!("{why}. Restore a backup")).into());
     }
     // The flags may already list this node alone.
-    let (mut replica, mut log) =
+    let (mut replica, log) =
         recover::<Etcd, O>(order, |new| new, None, config, options, events).map_err(Error::Log)?;
     let mut founders = Vec::new();
     if !config.has_joined {
         founders.extend(config.members.iter().map(|(node, it)| config.as_member(*node, it)));
     }
     let is_repeated = LastUse::load(&config.data).is_flag_left_on();
-    let (decision, directory) = replica.survivor(leader, config.me, founders, is_repeated).decide();
+    let survivor = replica.survivor(leader, config.me, founders, is_repeated);
+    let former = survivor.directory.clone();
+    let last_slot = survivor.last_slot;
+    let (decision, directory) = survivor.decide();
     if let Some(why) = decision.obstacle() {
         return Err(refusal(why).into());
     }
     match decision {
         Takeover::Alone => {}
         Takeover::Commit(changes) => {
-            let records = replica.takeover_records(leader, changes);
-            let appended = log.append(|buffer| encode(&records, buffer));
-            appended.and_then(|_| log.write()).and_then(|()| log.sync()).map_err(Error::Log)?;
-            forced::warn_of_takeover(replica.applied());
+            if let Some(Roster { node, applied, .. }) = find_running(&former, config) {
+                let why = format!(
+                    "{node} still runs, and has raft index {applied}; this node has {last_slot}. \
+                     If a majority is lost for good, stop all members, and use the flag only on \
+                     the one with the highest index"
+                );
+                return Err(refusal(&why).into());
+            }
+            let loss = replica.go_on_alone(leader, changes);
+            let frames = node::one_per_frame(replica.checkpoint().records());
+            log.begin_checkpoint().write(frames).map_err(Error::Log)?;
+            forced::warn_of_takeover(last_slot);
+            if let Some(loss) = loss {
+                tracing::warn!(event = "forced", "{loss}");
+            }
         }
-        Takeover::IgnoreIfOthersRun if !is_another_running(&directory, config) => {
+        Takeover::IgnoreIfOthersRun if find_running(&directory, config).is_none() => {
             let why = format!(
                 "it was used at an earlier start, and members have joined since. Remove the flag. \
                  If these members are lost too, delete {} and start again",
@@ -73,7 +86,8 @@ pub fn prepare<O: Order<Command = Command<etcd::Command>>>(
     Ok(LastUse::note_takeover(&config.data, directory.removed_members())?)
 }
 
-fn is_another_running(directory: &Directory, config: &Config) -> bool {
+/// Returns the answer of another member that runs.
+fn find_running(directory: &Directory, config: &Config) -> Option<Roster> {
     let mut others = directory.members().filter(|(node, _)| *node != config.me);
-    others.any(|(node, member)| roster::of_member(node, member, config).is_some())
+    others.find_map(|(node, member)| roster::of_member(node, member, config))
 }

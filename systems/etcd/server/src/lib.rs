@@ -51,7 +51,8 @@ mod watches;
 
 pub use api::etcd::Limits;
 pub use backup::{
-    Backup, Download, HashCheck, JournalLink, VERSION as BACKUP_VERSION, fetch_backup, write_backup,
+    Backup, Download, HashCheck, JournalLink, VERSION as BACKUP_VERSION, current_revision,
+    fetch_backup, write_backup,
 };
 pub use config::{Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen};
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
@@ -75,6 +76,7 @@ pub use restore::{Founder, NewFolder, check_backup, restore};
 pub use retention::Retention;
 pub use serve::{serve, serve_with};
 pub use status::Status;
+pub use store::etcd::SKIPPED_REVISIONS;
 pub use timing::Timing;
 pub use tls::{AllowedNames, Ciphers, Credentials, Tls, TlsFiles, TlsPolicy, TlsVersion};
 pub use tokens::JwtKeys;

@@ -1,5 +1,5 @@
-//! `backup`: saves the state of a running cluster as the files of an Apache ZooKeeper. `migrate`
-//! restores them, and Apache's server can start from them.
+//! `backup`: saves the state of a running cluster as the files of an Apache ZooKeeper. `restore`
+//! loads them, and Apache's server can start from them.
 
 use std::fs::File;
 use std::io::{self, Write};

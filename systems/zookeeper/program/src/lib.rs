@@ -38,6 +38,7 @@ pub mod wire;
 use std::process::ExitCode;
 
 use commands::failure::Failure;
+use migrate::Origin;
 
 /// The commands that only this system has.
 #[derive(clap::Subcommand)]
@@ -46,9 +47,12 @@ enum Command {
     Start(config::Start),
     /// Save the state of a running cluster
     Backup(backup::Backup),
-    /// Load the data of an Apache ZooKeeper, or a backup, into a new cluster
-    #[command(visible_alias = "restore")]
+    /// Load the data of an Apache ZooKeeper into a new cluster
+    #[command(after_help = migrate::MIGRATE_EXAMPLES)]
     Migrate(migrate::Migrate),
+    /// Load a backup into a new cluster
+    #[command(after_help = migrate::RESTORE_EXAMPLES)]
+    Restore(migrate::Migrate),
 }
 
 impl commands::system::OwnCommand for Command {
@@ -56,7 +60,8 @@ impl commands::system::OwnCommand for Command {
         match self {
             Command::Start(start) => start.run(),
             Command::Backup(backup) => backup.run::<flags::ZooKeeper>(),
-            Command::Migrate(migrate) => migrate.run::<flags::ZooKeeper>(),
+            Command::Migrate(migrate) => migrate.run::<flags::ZooKeeper>(Origin::Ensemble),
+            Command::Restore(restore) => restore.run::<flags::ZooKeeper>(Origin::Backup),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `migrate`: takes over the data of an Apache ZooKeeper, or of a backup.
+//! `migrate` and `restore`: take over the data of an Apache ZooKeeper, or of a backup.
 
 use std::path::PathBuf;
 use std::{io, mem};
@@ -12,7 +12,7 @@ use node::peers::MAX_QUESTION;
 use node::{Address, Handle};
 use replica::{Operation, ReplicatedCommand, ReplicatedReply};
 use zookeeper::acl::Identity;
-use zookeeper::database::{Applied, Command, Import, Password};
+use zookeeper::database::{Applied, Command, Import, Password, SKIPPED_ZXIDS};
 use zookeeper::path;
 use zookeeper::response::{Error, SessionId};
 use zookeeper::server::Reply;
@@ -30,19 +30,38 @@ const DONE: &[u8] = b"done";
 /// The size at which a step is full, in bytes. The znode that fills it may be as large again.
 const STEP_SIZE: usize = MAX_QUESTION / 2 - 1024;
 
-const EXAMPLES: &str = "\
+pub const MIGRATE_EXAMPLES: &str = "\
 Stop all servers of the old ensemble, and use the files of the one that led last. The new cluster
 must run, and must not have znodes of its own. It gets all znodes with their stats, ACLs and
 counters, and all sessions: a client that reaches it within its timeout keeps its ephemeral znodes.
 The files are only read, and an interrupted import can be retried.
 
-  synod migrate /etc/zookeeper/conf/zoo.cfg
+  synod migrate /etc/zookeeper/conf/zoo.cfg --last-zxid 0x300000a1c
   synod migrate /var/lib/zookeeper --check
-  synod migrate /var/lib/zookeeper --logs /var/log/zookeeper --endpoints 10.0.0.1:2888";
+  synod migrate /var/lib/zookeeper --logs /var/log/zookeeper --last-zxid 0x1f --endpoints a:2888";
 
-/// The arguments of `migrate`.
+pub const RESTORE_EXAMPLES: &str = "\
+The new cluster must run, and must not have znodes of its own. Clients may have seen later writes,
+so all sessions expire, and zxids, versions and sequence numbers jump. An interrupted restore can be
+retried.
+
+  synod-zookeeper restore monday --endpoints 10.0.0.1:2182";
+
+const NEEDS_LAST_ZXID: &str = "the files cannot show that their last log is not missing. Pass \
+    the Zxid that `srvr` showed last at the old leader as --last-zxid. If it is unknown, or for a \
+    backup, use `restore`, which lets all sessions expire and all counters jump";
+
+/// Where the files come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    /// An ensemble that has no later write.
+    Ensemble,
+    /// Clients may have seen later writes.
+    Backup,
+}
+
+/// The arguments of `migrate` and `restore`.
 #[derive(clap::Args)]
-#[command(after_help = EXAMPLES)]
 pub struct Migrate {
     /// ZooKeeper's dataDir, which has the snapshots, or the directory of a backup. Or zoo.cfg,
     /// which names the directories, the members and their credentials
@@ -69,7 +88,7 @@ pub struct Migrate {
 
 impl Migrate {
     /// Reads the files, and sends their content to the cluster.
-    pub fn run<S: System>(mut self) -> Result<(), Failure> {
+    pub fn run<S: System>(mut self, origin: Origin) -> Result<(), Failure> {
         if self.snapshots.extension().is_some_and(|it| it == "cfg" || it == "properties") {
             self.take_site(Site::read(&self.snapshots)?)?;
         }
@@ -79,8 +98,11 @@ impl Migrate {
         refuse_foreign(&self.snapshots, S::NAME)?;
         let logs = self.logs.as_ref().unwrap_or(&self.snapshots);
         let tree = apache::read(&self.snapshots, logs, &self.assurances)?;
+        if origin == Origin::Ensemble && !self.check && self.assurances.last_zxid.is_none() {
+            return Err(Failure::new(NEEDS_LAST_ZXID));
+        }
         let (znodes, sessions, zxid) = (tree.znodes.len(), tree.sessions.len(), tree.zxid);
-        let steps = steps(tree).map_err(Failure::new)?;
+        let steps = steps(tree, origin).map_err(Failure::new)?;
         let content = format!("{znodes} znodes and {sessions} sessions, up to zxid {zxid:#x}");
         let text = if self.check {
             format!("The files have {content}. All of them can be imported.")
@@ -127,9 +149,17 @@ fn send(contact: &Contact, steps: &[Vec<u8>], content: &str) -> io::Result<()> {
 }
 
 /// Returns the questions of a whole import, or what it would lose.
-fn steps(tree: Tree) -> Result<Vec<Vec<u8>>, String> {
+fn steps(mut tree: Tree, origin: Origin) -> Result<Vec<Vec<u8>>, String> {
     let sessions = tree.sessions.iter().map(|(id, timeout)| (*id, password(*id), *timeout));
-    let sessions = Vec::from_iter(sessions);
+    let mut sessions = Vec::from_iter(sessions);
+    if origin == Origin::Backup {
+        tree.zxid += SKIPPED_ZXIDS;
+        tree.znodes.iter_mut().for_each(|(path, (znode, _))| znode.skip_lost_numbers(path));
+        // A client that resumed its session would believe in a lock whose znode is lost.
+        for (_, password, _) in &mut sessions {
+            aws_lc_rs::rand::fill(password).map_err(|_| "this machine has no random numbers")?;
+        }
+    }
     let mut steps = vec![Import::Begin(tree.zxid)];
     steps.extend(sessions.chunks(STEP_SIZE / 32).map(|some| Import::Sessions(some.into())));
     let is_new = |path: &&String| !path::is_built_in(path);

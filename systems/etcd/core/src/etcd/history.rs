@@ -4,14 +4,21 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::iter;
 
+use replica::Machine;
+
 use super::Etcd;
 use super::auth::Auth;
+use super::command::{Command, Compact};
 use super::keys::Keys;
 use super::leases::Lease;
 use super::reply::KeyValue;
 use super::store::Store;
 use super::version::{Version, encode_numbers};
 use storage::tree::{NewEntry, Position};
+
+/// The revisions that a cluster skips after it has lost writes: 115 days of 100,000 writes a
+/// second. After 9,000 such jumps, a revision still fits into a number of JavaScript.
+pub const SKIPPED_REVISIONS: i64 = 1_000_000_000_000;
 
 /// The number of compacted versions that are sorted at once, at least. Each has a [`Place`] of 32
 /// bytes, and the buffer holds twice as many: 32 MiB.
@@ -76,6 +83,13 @@ impl Etcd {
     /// Raises the revision to this one without a change of any key. It never decreases.
     pub fn skip_to_revision(&mut self, revision: i64) {
         self.store.revision = self.store.revision.max(revision);
+    }
+
+    /// Raises the revision to this one, and compacts all before it. A client that remembers an
+    /// earlier revision then reads all keys again.
+    pub fn restart_history_at(&mut self, revision: i64) {
+        self.skip_to_revision(revision);
+        self.apply(Command::Compact(Compact { revision }), 0);
     }
 
     /// Returns the same store with these users and roles.

@@ -55,6 +55,7 @@ pub use command::{
     Command, Compact, Compare, DeleteRange, LeaseCommand, Operand, Operation, Put, Query, Range,
     Relation, SortOrder, SortTarget, Txn,
 };
+pub use history::SKIPPED_REVISIONS;
 pub use keys::Keys;
 pub use leases::{MAX_TTL, MIN_TTL};
 pub use replies::REPLY_TTL;
@@ -378,6 +379,11 @@ impl Machine for Etcd {
         }
         let lease = self.store.leases.first_to_expire()?;
         Some((lease.expires_at as u64, Command::Expire))
+    }
+
+    fn skip_lost_history(&mut self, _: u64) -> Option<&'static str> {
+        self.restart_history_at(self.revision().saturating_add(SKIPPED_REVISIONS));
+        Some("the revision has jumped, and all earlier ones are compacted, so none is used again")
     }
 
     fn directory(&self) -> Option<&Directory> {

@@ -1,6 +1,6 @@
 //! `--force-new-cluster` after the loss of a majority.
 
-use etcd_client::PutOptions;
+use etcd_client::{GetOptions, PutOptions};
 
 use super::node::{EXISTING, Node, enable_users, found, has, list, members, wait_for_voters};
 
@@ -33,6 +33,29 @@ async fn the_survivor_keeps_everything_and_refuses_the_old_members() {
     a.start(&[EXISTING, &list([&a, &b])]);
     wait_for_voters(&mut root, 2).await;
     assert!(has(&mut a.root().await, "later").await);
+}
+
+#[tokio::test]
+async fn it_waits_until_the_others_have_stopped_and_repeats_no_revision() {
+    let [mut a, mut b, mut c] = found(["a", "b", "c"]).await;
+    c.kill();
+    let (code, output) = c.run(&[FORCE]);
+    assert!(code == Some(2) && output.contains("still runs"), "{output}");
+
+    let mut client = a.client().await;
+    let written = loop {
+        if let Ok(response) = client.put("lost", "", None).await {
+            break response;
+        }
+    };
+    let lost = written.header().unwrap().revision();
+    [&mut a, &mut b].into_iter().for_each(Node::kill);
+    c.start(&[FORCE]);
+    c.start(&[]);
+    let mut client = c.client().await;
+    assert!(client.put("later", "", None).await.unwrap().header().unwrap().revision() > lost);
+    let at_lost = client.get("lost", Some(GetOptions::new().with_revision(lost))).await;
+    assert!(at_lost.unwrap_err().to_string().contains("compacted"));
 }
 
 #[tokio::test]

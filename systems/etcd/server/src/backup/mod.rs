@@ -26,6 +26,7 @@ mod fetch;
 mod import;
 mod journal;
 mod parts;
+mod revision;
 mod salvage;
 mod schema;
 mod source;
@@ -35,17 +36,20 @@ mod tests;
 use std::fs::File;
 use std::path::Path;
 
-use store::Machine;
-use store::etcd::{Auth, Command, Compact, Etcd, MAX_TTL};
+use store::etcd::{Auth, Etcd, MAX_TTL};
 
 pub use export::write;
 pub use fetch::{Download, fetch_backup};
 use import::{Database, MAX_REVISION};
 pub use journal::{JournalLink, write_backup};
+pub use revision::current_revision;
 pub use schema::VERSION;
 use source::{Source, Trailer};
 
 use crate::error::Error;
+
+const MAY_LACK_WRITES: &str = "the database of a member that was killed lacks its last writes, \
+    which only etcd's log has. Unless etcd has stopped cleanly, start it, and use `migrate`";
 
 /// The content of a backup of Synod or of etcd, after all checks.
 #[derive(Debug)]
@@ -121,8 +125,7 @@ impl Backup {
             let most = MAX_REVISION - self.state.revision();
             return Err(Error::Backup(format!("--bump-revision can be at most {most}")));
         }
-        self.state.skip_to_revision(revision);
-        self.state.apply(Command::Compact(Compact { revision }), 0);
+        self.state.restart_history_at(revision);
         Ok(())
     }
 
@@ -168,6 +171,9 @@ impl Backup {
                 }
                 warnings
                     .push("it has no SHA-256 at its end, so only its structure is checked".into());
+                if database.is_from_member() {
+                    warnings.push(MAY_LACK_WRITES.into());
+                }
             }
             database.read(secret)?
         };

@@ -1,5 +1,6 @@
 //! The database as a replicated state machine.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
@@ -14,6 +15,10 @@ use crate::request::Transaction;
 
 /// The approximate size of a command without its transactions, in bytes of memory.
 const COMMAND_WEIGHT: usize = 128;
+
+/// The zxids that a cluster skips after it has lost writes. They are one of ZooKeeper's epochs: ten
+/// hours of 100,000 transactions a second.
+pub const SKIPPED_ZXIDS: i64 = 1 << 32;
 
 /// The only query. Its reply shows that the node has every transaction that was committed before.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -46,17 +51,21 @@ impl Machine for Database {
     }
 
     fn skip_lost_history(&mut self, time: u64) -> Option<&'static str> {
-        /// One of ZooKeeper's epochs: ten hours of 100,000 transactions a second.
-        const SKIPPED_ZXIDS: i64 = 1 << 32;
         self.totals.zxid += SKIPPED_ZXIDS;
         self.remove(keys::INTENT);
         // A client that resumed its session would believe in a lock whose znode is lost.
         for session in Vec::from_iter(self.sessions()) {
             self.end_session(session, time);
         }
+        let mut paths = alloc::vec![String::from("/")];
+        while let Some(path) = paths.pop() {
+            let [children, _] = keys::below(&path);
+            paths.extend(self.entries(&children).map(|entry| keys::path(entry.name)));
+            self.change_znode(&path, |znode| znode.skip_lost_numbers(&path));
+        }
         Some(
-            "all sessions have expired, with their ephemeral znodes. No zxid is used again, but \
-             the versions and sequence numbers of lost writes may be",
+            "all sessions have expired, with their ephemeral znodes. Zxids, versions and sequence \
+             numbers have jumped, so none is used again",
         )
     }
 

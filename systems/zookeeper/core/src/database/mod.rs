@@ -28,7 +28,7 @@ pub use command::{Applied, Batch, Change, Command, Handshake, Ownership, Passwor
 pub(crate) use holds::Hold;
 pub use import::Import;
 pub use journal::JournalEntry;
-pub use machine::{Barrier, Part};
+pub use machine::{Barrier, Part, SKIPPED_ZXIDS};
 pub use sessions::{GRACE, Session};
 pub use writes::{CONTAINER_DELAY, MAX_TTL};
 use znode::Footprint;

@@ -6,12 +6,17 @@ use serde::{Deserialize, Serialize};
 use storage::tree::{Entry, push_number, take_number};
 
 use crate::acl::Acl;
+use crate::path::is_built_in;
 use crate::request::Lifetime;
 use crate::response::{SessionId, Stat, Zxid};
 
 /// The bytes of data that the entry of a znode holds itself. Each child that comes or goes writes
 /// that entry again, so more are kept apart.
 const MAX_SMALL_DATA: usize = 1024;
+
+/// The versions and the sequence numbers that a znode skips after its cluster has lost writes: a
+/// day of 190 changes a second. They have 31 bits, which suffice for 126 such jumps.
+const SKIPPED_NUMBERS: i32 = 1 << 24;
 
 /// The deadline of a znode, and whether it has large data.
 pub(super) type Footprint = (Option<u64>, bool);
@@ -65,6 +70,25 @@ impl Znode {
             data_length: self.length.unwrap_or(0) as i32,
             num_children: children,
             pzxid,
+        }
+    }
+
+    /// Skips the versions and the sequence numbers that lost writes may have given out.
+    pub fn skip_lost_numbers(&mut self, path: &str) {
+        // A number takes at most half of its room, so it neither wraps nor becomes the wildcard -1.
+        let skip = |number: i32| {
+            let room = if number < 0 { -2 - number } else { i32::MAX - number };
+            number + SKIPPED_NUMBERS.min(room / 2)
+        };
+        if path != "/" && is_built_in(path) {
+            return;
+        }
+        self.version = skip(self.version);
+        self.aversion = skip(self.aversion);
+        // Otherwise an unused container would look like one that has lost its last child, and end.
+        let is_unused = self.lifetime == Lifetime::Container && self.created_children == 0;
+        if !is_unused && self.lifetime != Lifetime::Ephemeral {
+            self.created_children = skip(self.created_children);
         }
     }
 

@@ -159,6 +159,24 @@ fn a_survivor_expires_all_sessions_and_is_ahead_of_every_lost_zxid() {
 }
 
 #[test]
+fn a_survivor_is_ahead_of_every_lost_version_and_sequence_number() {
+    let mut it = Example::new();
+    let paths = ["/", "/locks", "/locks/a", "/locks/a/b"];
+    paths[1..].iter().for_each(|path| _ = it.create(path, Lifetime::Persistent));
+    let before = it.database.clone();
+    it.database.skip_lost_history(0);
+    for path in paths {
+        let [(old, _), (new, _)] =
+            [&before, &it.database].map(|it| it.znode_with_data(path).unwrap());
+        assert_eq!(new.version - old.version, 1 << 24, "{path}");
+        assert_eq!(new.created_children - old.created_children, 1 << 24, "{path}");
+    }
+    let mut worn = Znode { version: -3, created_children: i32::MAX - 4, ..Znode::default() };
+    worn.skip_lost_numbers("/worn");
+    assert_eq!((worn.version, worn.created_children), (-3, i32::MAX - 2));
+}
+
+#[test]
 fn versions_skip_the_wildcard_once_all_members_do() {
     for (skips, expected) in [(false, ANY_VERSION), (true, 0)] {
         let mut database = Database::default();

@@ -16,7 +16,7 @@ use super::tree::Tree;
 pub struct Assurances {
     /// The Zxid that `srvr` showed last at the old leader. Files that end before it are refused
     #[arg(long, value_name = "ZXID", value_parser = parse_zxid)]
-    last_zxid: Option<Zxid>,
+    pub last_zxid: Option<Zxid>,
     /// Accept a tree that differs from the digest in its last transaction
     #[arg(long)]
     ignore_digest: bool,

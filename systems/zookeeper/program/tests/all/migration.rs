@@ -107,7 +107,10 @@ fn an_imported_address_with_leading_zeros_is_decimal() {
 
     let cluster = cluster(1, &["--await-import"]);
     let into = format!("--into={}", cluster.peer_endpoint(0));
-    let (code, text) = run(&["migrate", files.path().to_str().unwrap(), &into]);
+    let command = ["migrate", files.path().to_str().unwrap(), &into, "--last-zxid=0x100000004"];
+    let (code, text) = run(&command[..3]);
+    assert!(code == 2 && text.contains("as --last-zxid"), "{text}");
+    let (code, text) = run(&command);
     assert_eq!(code, 0, "{text}");
     let mut client = Client::new(&cluster.endpoint(0));
     let results = ["/1", "/2", "/3"].map(|path| client.set(path, b""));

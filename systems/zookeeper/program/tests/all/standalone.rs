@@ -109,7 +109,7 @@ fn a_second_move_does_not_serve_the_data_of_the_first() {
     let import = || {
         let mut node = machine.spawn(&[]);
         node.wait_for("ready to serve");
-        machine.run(&mut Command::new(PROGRAM), "migrate zoo.cfg").unwrap();
+        machine.run(&mut Command::new(PROGRAM), "migrate zoo.cfg --last-zxid=0x100000009").unwrap();
         node.stop();
         machine.start(&[]).0.stop();
     };

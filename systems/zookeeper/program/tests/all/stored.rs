@@ -11,7 +11,7 @@ use crate::{PROGRAM, cluster, run};
 /// The sample has a checkpoint, and a log with a transaction and a new ACL after it.
 #[test]
 fn the_sample_of_format_1_is_served() {
-    serve_sample("v1", assert_has_the_sample);
+    serve_sample("v1", |client| assert_has_the_sample(client, 0));
 }
 
 /// The sample has a log with a `reconfig` that removes an observer, and a write after it.
@@ -58,16 +58,21 @@ fn serve_sample(name: &str, check: fn(&mut Client)) {
     check(&mut client);
 }
 
-fn assert_has_the_sample(client: &mut Client) {
+/// Checks the sample, whose versions and sequence numbers have jumped by `skipped`.
+fn assert_has_the_sample(client: &mut Client, skipped: i32) {
     let (data, stat) = client.get("/app/config", false).unwrap();
-    assert_eq!((&data[..], stat.version, stat.mzxid), (&b"replicas=5"[..], 1, 0x1_0000_000f));
+    assert_eq!(
+        (&data[..], stat.version, stat.mzxid),
+        (&b"replicas=5"[..], 1 + skipped, 0x1_0000_000f)
+    );
     assert_eq!(client.get("/app/large", false).unwrap().0, [b'x'; 2000]);
     assert_eq!(client.get("/app/leader", false), Err(-101));
     assert_eq!(client.set("/app/locks", b""), Err(-102));
     assert_eq!(client.get("/app/private", false), Err(-102));
     client.log_in("user:one");
     assert_eq!(client.get("/app/private", false).unwrap().0, b"secret");
-    assert_eq!(client.create("/app/job-", b"", SEQUENTIAL).unwrap(), "/app/job-0000000007");
+    let job = client.create("/app/job-", b"", SEQUENTIAL).unwrap();
+    assert_eq!(job, format!("/app/job-{:010}", 7 + skipped));
 }
 
 #[test]
@@ -76,7 +81,10 @@ fn the_kept_backup_is_restored() {
     let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v1.backup");
     let (code, text) = run(&["restore", backup, "--into", &cluster.peer_endpoint(0)]);
     assert_eq!(code, 0, "{text}");
-    assert_has_the_sample(&mut Client::new(&cluster.endpoint(0)));
+    let mut client = Client::new(&cluster.endpoint(0));
+    assert_has_the_sample(&mut client, 1 << 24);
+    client.create("/new", b"", 0).unwrap();
+    assert!(client.get("/new", false).unwrap().1.mzxid > 0x2_0000_0000);
 }
 
 #[test]

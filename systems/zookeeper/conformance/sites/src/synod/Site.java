@@ -88,9 +88,10 @@ final class Site {
   }
 
   /** Runs `migrate` on the machine of a server, and returns its exit code and its output. */
-  String migrate(int id) throws IOException {
+  String migrate(int id, String zxid) throws IOException {
     String variable = "SERVER_JVMFLAGS=" + String.join(" ", options);
-    return Synod.run("env", variable, setup.program(), "migrate", data(id) + "/zoo.cfg");
+    String file = data(id) + "/zoo.cfg";
+    return Synod.run("env", variable, setup.program(), "migrate", file, "--last-zxid=" + zxid);
   }
 
   void stop() {

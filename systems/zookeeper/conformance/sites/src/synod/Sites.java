@@ -60,12 +60,13 @@ final class Sites {
       client.create("/member-", null, Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL_SEQUENTIAL);
     }
     final Set<String> theirs = observe(site, clients, "/before");
+    final String zxid = site.ask(oldLeader, "srvr").split("Zxid: ")[1].split("\n")[0];
     site.stop();
     site.startSynod();
     for (int id : Site.IDS) {
       site.await("a node runs", () -> !site.ask(id, "ruok").isEmpty());
     }
-    String output = site.migrate(oldLeader);
+    String output = site.migrate(oldLeader, zxid);
     expect(output.startsWith("0: "), true, output);
     for (ZooKeeper client : clients) {
       site.await("a client returns", () -> client.getState().isConnected());
