@@ -61,8 +61,17 @@ pub enum RequestError {
     TimedOut,
     /// The node received a state that may include the update, so its reply is lost.
     Unknown,
-    /// The node is stopping. An update may still take effect.
+    /// The node has stopped before it had the response. An update may still take effect.
     Stopping,
+    /// The node is stopping, and has not accepted the request. It accepts no later one either.
+    Closed,
+}
+
+impl RequestError {
+    /// Returns whether an update that has failed in this way may still take effect.
+    pub fn may_take_effect(self) -> bool {
+        !matches!(self, RequestError::Overloaded | RequestError::Closed)
+    }
 }
 
 impl fmt::Display for RequestError {
@@ -71,7 +80,7 @@ impl fmt::Display for RequestError {
             RequestError::Overloaded => "too many requests are pending",
             RequestError::TimedOut => "no response came in time",
             RequestError::Unknown => "the result of the update is unknown",
-            RequestError::Stopping => "the node is stopping",
+            RequestError::Stopping | RequestError::Closed => "the node is stopping",
         })
     }
 }
@@ -270,7 +279,7 @@ impl<O, R> RequestQueue<O, R> {
         // A process needs the results of its own jobs to finish its work before it exits.
         if self.is_stopping() && (is_from_client || self.has_ended.load(Ordering::Relaxed)) {
             drop(pending);
-            return respond(Err(RequestError::Stopping));
+            return respond(Err(RequestError::Closed));
         }
         if !pending.has_room(bytes) {
             drop(pending);
@@ -349,6 +358,11 @@ impl<O, R> RequestQueue<O, R> {
     /// Returns the number of requests without a response.
     pub fn pending(&self) -> u64 {
         lock(&self.pending).count as u64
+    }
+
+    /// Returns whether a client waits for a response.
+    pub(crate) fn has_waiting_client(&self) -> bool {
+        lock(&self.pending).requests.iter().flatten().any(|request| request.is_from_client)
     }
 
     /// Returns the number of clients' requests that were accepted.

@@ -134,6 +134,13 @@ impl Cluster {
         });
     }
 
+    /// Sends SIGTERM to a node, without waiting for its exit.
+    pub fn terminate(&self, node: u16) {
+        let mut kill = std::process::Command::new("sh");
+        let status = kill.arg("-c").arg(format!("kill {}", self.pids[&node])).status();
+        assert!(status.is_ok_and(|it| it.success()), "The node runs.");
+    }
+
     /// Kills all running nodes at once, then waits until all processes have exited.
     pub fn kill_all(&mut self) {
         self.pids.values().for_each(|pid| kill(*pid));

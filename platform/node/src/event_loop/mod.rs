@@ -16,6 +16,7 @@ mod environment;
 mod network;
 mod observer;
 mod routes;
+mod stopping;
 mod thread;
 mod timers;
 mod watching;
@@ -54,6 +55,7 @@ pub use network::Network;
 use network::Reported;
 pub use observer::Observer;
 pub use routes::Routes;
+use stopping::Stage;
 pub use thread::LoopThread;
 use timers::Timers;
 use watching::Inputs;
@@ -103,8 +105,7 @@ pub struct EventLoop<P: Served> {
     /// The time of the last report of an unreadable message.
     unreadable_at: Option<Instant>,
     stop_timeout: Duration,
-    /// The time at which the node stops in any case, once it was asked to.
-    stop_at: Option<Instant>,
+    stage: Stage,
     exit: Option<Exit>,
 }
 
@@ -176,7 +177,7 @@ impl<P: Served> EventLoop<P> {
             tracer: Tracer::new(start),
             unreadable_at: None,
             stop_timeout: stop_timeout.max(P::STOP_TIME),
-            stop_at: None,
+            stage: Stage::Running,
             exit: None,
         })
     }
@@ -203,7 +204,7 @@ impl<P: Served> EventLoop<P> {
         self.read_clock();
         self.host.step(Step::Start, &mut self.out, &mut self.environment);
         self.flush(false)?;
-        while self.exit.is_none() && self.stop_at.is_none_or(|at| self.environment.now < at) {
+        while self.exit.is_none() && !self.stage.is_over(self.environment.now) {
             self.begin_work();
             self.wait(&mut poll_events)?;
             for event in &poll_events {
@@ -270,7 +271,8 @@ impl<P: Served> EventLoop<P> {
             self.environment.peers.tick(now).into_iter().chain(self.visits.tick(now)).min();
         let Environment { timers, notices, peers, .. } = &self.environment;
         let batch = self.batching.next_due();
-        let deadlines = [next_tick, timers.next_expiry(), notices.next_due(), batch, self.stop_at];
+        let stop = self.stage.next_due(now);
+        let deadlines = [next_tick, timers.next_expiry(), notices.next_due(), batch, stop];
         let for_requests = match self.unprocessed.is_empty() && self.reported.is_current(peers) {
             true => self.queue.prepare_to_sleep(self.host.process().progress().calls_in_flight),
             false => Some(Duration::ZERO),
@@ -384,9 +386,10 @@ impl<P: Served> EventLoop<P> {
         if let Some(successor) = successor {
             self.step(Step::Request(Input::Transfer(successor)));
         }
-        let must_stop = self.stop_at.is_none() && self.queue.is_stopping();
+        let (now, queue) = (self.environment.now, &self.queue);
+        let must_stop = queue.is_stopping()
+            && self.stage.advance(now, queue.has_waiting_client(), self.stop_timeout);
         if must_stop {
-            self.stop_at = Some(self.environment.now + self.stop_timeout);
             self.step(Step::Request(Input::Stop));
         }
         successor.is_some() || must_stop

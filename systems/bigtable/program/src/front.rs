@@ -97,7 +97,7 @@ impl Store for Process {
         match reply.await.unwrap_or(Err(RequestError::Stopping)) {
             Ok(Reply::Response(response)) => response,
             Ok(other) => Err(Error::new(Code::Internal, format!("The server replied: {other}."))),
-            Err(why) if is_read_only || why == RequestError::Overloaded => {
+            Err(why) if is_read_only || !why.may_take_effect() => {
                 Err(Error::not_executed(format!("The request has failed: {why}. Try again.")))
             }
             Err(why) => Err(Error::unknown_outcome(format!("The outcome is unknown: {why}."))),

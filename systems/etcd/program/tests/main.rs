@@ -20,6 +20,7 @@ mod program;
 mod quorum;
 mod services;
 mod settings;
+mod stops;
 mod traces;
 mod transport;
 mod watches;

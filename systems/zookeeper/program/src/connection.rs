@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use node::request_queue::lock;
+use node::request_queue::{RequestError, lock};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
@@ -382,6 +382,10 @@ impl Connection<'_> {
             bytes,
             move |reply| {
                 drop(room);
+                if reply == Err(RequestError::Closed) {
+                    // The connection ends with the node, after the responses to earlier requests.
+                    return;
+                }
                 let response = match reply {
                     Ok(Reply::Response(zxid, outcome)) => Some((zxid, outcome)),
                     _ => None,

@@ -112,7 +112,7 @@ async fn a_node_replies_reports_and_remembers() {
     assert_eq!(node.gauge("sum").await, 7);
     let handle = node.handle.clone();
     node.stop().await;
-    assert_eq!(handle.call(Call::IgnoreStop, 0).await, Err(RequestError::Stopping));
+    assert_eq!(handle.call(Call::IgnoreStop, 0).await, Err(RequestError::Closed));
     assert_eq!(Running::start(&config).await.add(config.me, 1).await, 8);
 }
 

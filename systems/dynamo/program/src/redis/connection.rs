@@ -17,6 +17,7 @@ use super::decoder::{Decoder, MAX_ANONYMOUS_BYTES, MAX_COMMAND_BYTES, Words};
 use super::departures::Turn;
 use super::dispatch::{Next, dispatch};
 use super::encoder::{Version, encode, encode_push};
+use super::errors::is_closed;
 use super::front::Front;
 use super::input::{BATCH_BYTES, Input};
 use super::mailbox::lock;
@@ -328,8 +329,14 @@ impl<R: AsyncRead + Unpin, W: AsyncWrite + Unpin> Wire<'_, R, W> {
         self.reply(&error, client.version).await
     }
 
-    /// Adds a reply to the output.
+    /// Adds a reply to the output. It ends the connection at the first command that a stopping node
+    /// has not run, because clients connect again after that, but pass an error on.
     async fn reply(&mut self, reply: &Reply, version: Version) -> io::Result<()> {
+        if is_closed(reply) {
+            self.flush().await?;
+            self.writer.shutdown().await?;
+            return Err(ErrorKind::ConnectionAborted.into());
+        }
         encode(reply, version, &mut self.output);
         if self.output.len() >= BATCH_BYTES { self.flush().await } else { Ok(()) }
     }

@@ -25,6 +25,7 @@ mod refusals;
 mod scripts;
 mod sentinel;
 mod sizes;
+mod stops;
 mod stored;
 mod stories;
 mod streams;

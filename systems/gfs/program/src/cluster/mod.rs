@@ -302,7 +302,7 @@ impl FileSystem {
         self.check_room(&command)?;
         let weight = gfs::Metadata::weight(&command);
         let reply = self.call(Call::command(command), weight).await.map_err(|error| match error {
-            RequestError::Overloaded => unavailable(error),
+            _ if !error.may_take_effect() => unavailable(error),
             _ => Failure::Unknown(format!("{error}, so the change may have taken effect or not")),
         });
         applied(reply?)
@@ -351,8 +351,8 @@ impl FileSystem {
         lock(&tasks).insert(ticket, (sender, permit));
         self.0.node.queue().submit(Call::Start(ticket, task), 0, move |accepted| match accepted {
             Ok(_) => {}
-            Err(RequestError::Overloaded) => {
-                finish(&tasks, ticket, Err(unavailable(RequestError::Overloaded)))
+            Err(error) if !error.may_take_effect() => {
+                finish(&tasks, ticket, Err(unavailable(error)))
             }
             Err(error) => finish(&tasks, ticket, Err(Failure::Unknown(error.to_string()))),
         });

@@ -17,6 +17,7 @@ mod scaling;
 mod silence;
 mod site;
 mod standalone;
+mod stops;
 mod stored;
 mod stores;
 mod tls;

@@ -10,7 +10,7 @@ use api::etcd::Method;
 use api::etcd::gateway::Route;
 use bytes::Bytes;
 use h2::server::SendResponse;
-use h2::{Ping, PingPong, RecvStream};
+use h2::{Ping, PingPong, Reason, RecvStream};
 use tokio::time::{sleep, timeout};
 use tonic::codegen::http::Request;
 
@@ -75,7 +75,15 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
                 continue;
             }
         };
-        let Some((request, response)) = request else { return };
+        let Some((request, mut response)) = request else { return };
+        if service.queue.is_stopping() {
+            // With this code, gRPC knows that the call has not run, and sends it to another node.
+            response.send_reset(Reason::REFUSED_STREAM);
+            if !std::mem::replace(&mut is_stopping, true) {
+                connection.go_away();
+            }
+            continue;
+        }
         begin(request, response, &service).await;
     }
 }

@@ -274,6 +274,6 @@ fn error(error: RequestError) -> Error {
     match error {
         RequestError::Overloaded => Error::TooManyRequests,
         RequestError::TimedOut | RequestError::Unknown => Error::TimedOut,
-        RequestError::Stopping => Error::Stopped,
+        RequestError::Stopping | RequestError::Closed => Error::Stopped,
     }
 }
