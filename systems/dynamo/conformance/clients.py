@@ -89,6 +89,21 @@ def check_queue(first: Any, second: Any) -> None:
         expect(tuple(job.result()), (b"jobs", b"one"))
 
 
+def check_revocation(client: Any, folder: Path) -> None:
+    """Replaces the trusted CA, which must end the subscription of a client that it has admitted."""
+    subscriber = client.pubsub()
+    subscriber.subscribe("news")
+    expect(subscriber.get_message(timeout=30)["type"], "subscribe")
+    (folder / "other").mkdir()
+    other, _, _ = create_certificates(folder / "other")
+    Path(other).replace(folder / "ca.pem")
+    try:
+        subscriber.get_message(timeout=30)
+    except redis.ConnectionError:
+        return
+    raise AssertionError("the connection of a revoked client stays open")
+
+
 def create_certificates(folder: Path) -> tuple[str, str, str]:
     """Returns the files of an authority, of a certificate for loopback, and of its key."""
     common = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1"
@@ -121,6 +136,7 @@ def main() -> None:
                 check_library(
                     *(redis.Redis(HOST, p, protocol=protocol, **options) for p in ports[:2])
                 )
+            check_revocation(redis.Redis(HOST, ports[0], **options), Path(folder))
         with cluster(program, int(port)) as ports:
             for protocol in (2, 3):
                 check_queue(*(redis.Redis(HOST, p, protocol=protocol) for p in ports[:2]))

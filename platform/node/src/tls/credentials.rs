@@ -4,10 +4,12 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use model::NodeId;
 use rustls::client::Resumption;
-use rustls::pki_types::UnixTime;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ResolvesServerCertUsingSni};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, ServerConfig};
@@ -26,6 +28,9 @@ const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 
 /// The reason why building a configuration cannot fail.
 const HAS_SUITES: &str = "The versions are those of the cipher suites, and there is at least one.";
+
+/// The time between two looks of a client's connection at the files.
+const REVOCATION_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A node's certificate and those that it trusts.
 #[derive(Debug)]
@@ -62,6 +67,8 @@ struct Keys {
 #[derive(Debug)]
 struct Loaded {
     stamps: Vec<Stamp>,
+    /// When the stamps were last compared with the files.
+    checked_at: Instant,
     keys: Keys,
     /// The last list that could be read.
     revoked: Revoked,
@@ -173,6 +180,27 @@ impl Credentials {
         &self.source.policy
     }
 
+    /// Returns within a second after a change of the files has revoked this chain of a client, or
+    /// has removed its authority. It never returns for a client without a certificate.
+    pub async fn wait_for_revocation(&self, chain: &[CertificateDer<'_>]) {
+        let [leaf, intermediates @ ..] = chain else { return std::future::pending().await };
+        // The handshake may have begun before the last withdrawal.
+        let mut seen = 0;
+        loop {
+            tokio::time::sleep(REVOCATION_INTERVAL).await;
+            let verifier = {
+                let loaded = self.recent();
+                if std::mem::replace(&mut seen, loaded.withdrawals) == loaded.withdrawals {
+                    continue;
+                }
+                self.source.verifier_of_callers(&loaded.keys, &loaded.revoked)
+            };
+            if verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
+                return;
+            }
+        }
+    }
+
     /// Returns how often a change of the files has removed an authority or revoked a certificate.
     pub(crate) fn withdrawals(&self) -> u64 {
         self.current().withdrawals
@@ -186,12 +214,23 @@ impl Credentials {
         Ok(Credentials { source, loaded })
     }
 
+    /// Returns a recent content of the files, so that many connections share one look at them.
+    fn recent(&self) -> MutexGuard<'_, Loaded> {
+        let loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        if loaded.checked_at.elapsed() < REVOCATION_INTERVAL {
+            return loaded;
+        }
+        drop(loaded);
+        self.current()
+    }
+
     /// Returns the content of the files. If changed certificates are invalid, perhaps because
     /// somebody is still writing them, the previous ones remain in use. A list of revoked
     /// certificates has no such fallback: the previous one would admit too many.
     fn current(&self) -> MutexGuard<'_, Loaded> {
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
         let stamps = self.source.stamps();
+        loaded.checked_at = Instant::now();
         if loaded.stamps == stamps {
             return loaded;
         }
@@ -208,8 +247,9 @@ impl Credentials {
             info!(event = "certificate", "uses the changed {}", file.display());
         }
         let keys = keys.unwrap_or_else(|_| loaded.keys.clone());
-        let has_lost_authority =
-            self.source.trusted.is_some() && !loaded.keys.of_servers.is_subset(&keys.of_servers);
+        let has_lost_authority = self.source.trusted.is_some()
+            && !(loaded.keys.of_servers.is_subset(&keys.of_servers)
+                && loaded.keys.of_callers.is_subset(&keys.of_callers));
         // A list that cannot be read refuses new connections, but revokes no open one.
         let last_read = if revoked.is_ok() { revoked.clone() } else { loaded.revoked.clone() };
         let has_revocation = last_read != loaded.revoked;
@@ -269,6 +309,7 @@ impl Source {
         let (server, client) = (self.server(&keys, revoked), self.client(&keys, revoked));
         Loaded {
             stamps,
+            checked_at: Instant::now(),
             keys,
             revoked: revoked.clone(),
             withdrawals: 0,
@@ -277,19 +318,22 @@ impl Source {
         }
     }
 
-    fn server(&self, keys: &Keys, revoked: &Revoked) -> ServerConfig {
+    fn verifier_of_callers(&self, keys: &Keys, revoked: &Revoked) -> Verifier {
         let TlsPolicy { ciphers, allowed_callers, .. } = &self.policy;
-        let provider = ciphers.provider();
-        let algorithms = provider.signature_verification_algorithms;
-        let builder = ServerConfig::builder_with_provider(provider.into());
+        let algorithms = ciphers.provider().signature_verification_algorithms;
+        let trusted = Some(keys.of_callers.clone());
+        Verifier::new(trusted, revoked.clone(), allowed_callers.clone(), algorithms)
+            .with_pins(self.pins().cloned())
+            .optional_if(self.policy.allows_anonymous_callers)
+    }
+
+    fn server(&self, keys: &Keys, revoked: &Revoked) -> ServerConfig {
+        let ciphers = &self.policy.ciphers;
+        let builder = ServerConfig::builder_with_provider(ciphers.provider().into());
         let builder = builder.with_protocol_versions(&ciphers.versions()).expect(HAS_SUITES);
         let builder = match self.requires_certificates {
             true => {
-                let (trusted, allowed) = (Some(keys.of_callers.clone()), allowed_callers.clone());
-                let verifier = Verifier::new(trusted, revoked.clone(), allowed, algorithms)
-                    .with_pins(self.pins().cloned())
-                    .optional_if(self.policy.allows_anonymous_callers);
-                builder.with_client_cert_verifier(Arc::new(verifier))
+                builder.with_client_cert_verifier(Arc::new(self.verifier_of_callers(keys, revoked)))
             }
             false => builder.with_no_client_auth(),
         };

@@ -199,6 +199,42 @@ async fn users_do_only_what_their_roles_permit() {
 }
 
 #[tokio::test]
+async fn a_watcher_ends_with_the_right_or_the_password_of_its_user() {
+    let cluster = Cluster::new(1);
+    let log_in = async |name: &str| {
+        let options = ConnectOptions::new().with_user(name, "secret");
+        Client::connect([cluster.endpoint(0)], Some(options)).await.unwrap()
+    };
+    let mut admin = cluster.client(0).await;
+    for name in ["root", "role", "permission", "password", "user", "kept"] {
+        admin.user_add(name, "secret", None).await.unwrap();
+        admin.role_add(name).await.unwrap();
+        admin.role_grant_permission(name, Permission::read("key")).await.unwrap();
+        admin.user_grant_role(name, name).await.unwrap();
+    }
+    let (_watcher, mut anonymous) = admin.watch("key", None).await.unwrap();
+    admin.auth_enable().await.unwrap();
+    let mut root = log_in("root").await;
+    root.put("key", "private", None).await.unwrap();
+    assert!(anonymous.message().await.is_err());
+
+    let (_watcher, mut kept) = log_in("kept").await.watch("key", None).await.unwrap();
+    for name in ["role", "permission", "password", "user"] {
+        let (_watcher, mut events) = log_in(name).await.watch("key", None).await.unwrap();
+        match name {
+            "role" => _ = root.user_revoke_role(name, name).await.unwrap(),
+            "permission" => _ = root.role_revoke_permission(name, "key", None).await.unwrap(),
+            "password" => _ = root.user_change_password(name, "other").await.unwrap(),
+            _ => _ = root.user_delete(name).await.unwrap(),
+        }
+        root.put("key", name, None).await.unwrap();
+        let error = events.message().await.expect_err(name);
+        assert!(error.to_string().contains("permission denied"), "{error}");
+        assert_eq!(kept.message().await.unwrap().unwrap().events().len(), 1);
+    }
+}
+
+#[tokio::test]
 async fn a_member_that_the_quorum_needs_is_not_removed() {
     let mut cluster = Cluster::new(3);
     let lost = cluster.client(2).await.status().await.unwrap().header().unwrap().member_id();

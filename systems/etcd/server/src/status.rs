@@ -35,6 +35,8 @@ pub struct Status {
     /// The users and roles that this node knows, and whether it checks them.
     auth: Mutex<Arc<Auth>>,
     auth_revision: AtomicU64,
+    /// Wakes its waiters after each change of them.
+    pub(crate) auth_changed: tokio::sync::Notify,
     is_auth_enabled: AtomicBool,
     is_disk_full: AtomicBool,
     is_corrupt: AtomicBool,
@@ -289,6 +291,7 @@ impl Status {
             *self.auth.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(auth.clone());
             self.auth_revision.store(auth.revision, Ordering::Release);
             self.is_auth_enabled.store(auth.is_enabled, Ordering::Release);
+            self.auth_changed.notify_waiters();
         }
     }
 

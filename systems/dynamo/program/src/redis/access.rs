@@ -22,6 +22,12 @@ enum Password {
     File(Reloading<Digest>),
 }
 
+/// The server's side of TLS.
+pub(super) struct Tls {
+    pub acceptor: Acceptor,
+    pub credentials: Arc<Credentials>,
+}
+
 /// The flags. Clones share the files that [`Flags::load`] reads.
 #[derive(clap::Args, Clone)]
 #[group(skip)]
@@ -46,7 +52,7 @@ pub struct Flags {
     #[arg(skip)]
     password: Arc<OnceLock<Password>>,
     #[arg(skip)]
-    acceptor: Arc<OnceLock<Acceptor>>,
+    tls: Arc<OnceLock<Tls>>,
 }
 
 impl Flags {
@@ -60,7 +66,7 @@ impl Flags {
         }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
-            _ = self.acceptor.set(credentials.acceptor());
+            _ = self.tls.set(Tls { acceptor: credentials.clone().acceptor(), credentials });
         }
         Ok(())
     }
@@ -99,8 +105,8 @@ impl Flags {
     }
 
     /// Returns the server's side of TLS, if the port has it.
-    pub(super) fn acceptor(&self) -> Option<&Acceptor> {
-        self.acceptor.get()
+    pub(super) fn tls(&self) -> Option<&Tls> {
+        self.tls.get()
     }
 }
 

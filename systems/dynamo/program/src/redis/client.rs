@@ -8,6 +8,7 @@ use dynamo_types::Reply;
 use dynamo_types::commands::{error, integer, is, syntax_error};
 
 use super::access::Flags;
+use super::acl::logins::{Login, needs_no_password};
 use super::acl::user::{DEFAULT, User};
 use super::caller::Caller;
 use super::decoder::Words;
@@ -75,6 +76,7 @@ impl<'a> Client<'a> {
         let profile = front.accounts.register(id, socket);
         let user = profile.details().user.clone();
         let is_authenticated = user.is_on && needs_no_password(&user, flags);
+        profile.details().login = is_authenticated.then(|| Login::new(None));
         Client {
             caller: Caller::new(front, Patience::new(id).into(), turn, profile.clone()),
             version: Version::Resp2,
@@ -111,7 +113,7 @@ impl<'a> Client<'a> {
         let user = front.accounts.default_user();
         self.is_authenticated = user.is_on && needs_no_password(&user, self.flags);
         self.profile.details().name.clear();
-        front.accounts.assign(&self.profile, &user);
+        self.log_in(&user, self.is_authenticated.then(|| Login::new(None)));
         Reply::Status("RESET".into())
     }
 
@@ -146,9 +148,16 @@ impl<'a> Client<'a> {
             let wrong = "WRONGPASS invalid username-password pair or user is disabled.";
             return Err(Reply::Error(wrong.into()));
         };
-        accounts.assign(&self.profile, &user);
+        self.log_in(&user, Some(Login::new(Some(password))));
         self.is_authenticated = true;
         Ok(Reply::ok())
+    }
+
+    fn log_in(&self, user: &Arc<User>, login: Option<Login>) {
+        // The earlier login must not be checked against the new user.
+        self.profile.details().login = None;
+        self.caller.front.accounts.assign(&self.profile, user);
+        self.profile.details().login = login;
     }
 
     pub async fn hello(&mut self, arguments: &[Bytes]) -> Result<Reply, Reply> {
@@ -215,11 +224,6 @@ impl Drop for Client<'_> {
         self.caller.front.monitors.remove(self.profile.id);
         self.caller.front.registry.remove(self.profile.id);
     }
-}
-
-/// Returns whether a user takes any password. With `--requirepass`, the user `default` never does.
-fn needs_no_password(user: &User, flags: &Flags) -> bool {
-    user.is_open && !(user.name == DEFAULT && flags.has_password())
 }
 
 /// Checks the name of a client or of its library.

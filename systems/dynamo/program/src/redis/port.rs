@@ -12,6 +12,7 @@ use node::peers::Question;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use super::acl::logins;
 use super::client::Client;
 use super::cluster::Cluster;
 use super::connection;
@@ -52,6 +53,7 @@ impl Port {
         }
         let front = Arc::new(Front::new(cluster, options, config));
         tokio::spawn(sentinel::watch(Arc::downgrade(&front)));
+        tokio::spawn(logins::close_revoked(Arc::downgrade(&front)));
         let config = Arc::new(config.clone());
         Port { front, config, threads: ClientThreads::start(threads, STACK_BYTES), departures }
     }
@@ -88,18 +90,27 @@ async fn open(mut stream: TcpStream, id: u64, front: &Front, turn: &Turn) -> io:
     let remote = stream.peer_addr()?;
     let socket = Socket { remote, local: stream.local_addr()?, descriptor: stream.as_raw_fd() };
     let client = || Client::new(front, id, socket, turn);
-    let Some(acceptor) = front.access.acceptor() else {
+    let Some(tls) = front.access.tls() else {
         let (reader, writer) = stream.split();
         return converse(front, client, reader, writer).await;
     };
     // The first command may arrive with the end of the handshake.
     turn.set_awaits_input(true);
-    let accepted = Box::pin(acceptor.accept(stream)).await;
+    let accepted = Box::pin(tls.acceptor.accept(stream)).await;
     turn.set_awaits_input(false);
     match accepted {
         Ok(stream) => {
+            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
             let (reader, writer) = tokio::io::split(stream);
-            Box::pin(converse(front, client, reader, writer)).await
+            tokio::select! {
+                biased;
+                // It comes first, so that a busy client cannot starve it.
+                () = Box::pin(tls.credentials.wait_for_revocation(&chain)) => {
+                    front.log_refusal(remote, "its certificate is no longer valid");
+                    Ok(())
+                }
+                served = Box::pin(converse(front, client, reader, writer)) => served,
+            }
         }
         Err(why) => {
             front.log_refusal(remote, &why.to_string());

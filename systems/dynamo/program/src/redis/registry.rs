@@ -9,6 +9,7 @@ use dynamo_types::Reply;
 use dynamo_types::channels::{Space, Topic};
 use tokio::sync::oneshot;
 
+use super::acl::logins::Login;
 use super::acl::user::User;
 use super::decoder::Words;
 use super::encoder::Version;
@@ -41,6 +42,8 @@ pub struct Details {
     pub library: String,
     pub library_version: String,
     pub user: Arc<User>,
+    /// The login that must stay valid. A client that has not logged in has none.
+    pub login: Option<Login>,
     pub topics: Topics,
     pub blockage: Option<Blockage>,
     pub is_monitor: bool,
@@ -118,6 +121,7 @@ impl Profile {
             library: String::new(),
             library_version: String::new(),
             user,
+            login: None,
             topics: Topics::default(),
             blockage: None,
             is_monitor: false,

@@ -130,10 +130,12 @@ fn a_new_password_needs_no_restart() {
     std::fs::write(&file, "first\n").unwrap();
     let cluster = cluster(1, &[&format!("--requirepass-file={}", file.path().display())]);
     let log_in = |password| Connection::new(&cluster, 0).ask(&format!("auth {password}")) == "OK";
-    assert!(log_in("first"));
+    let mut earlier = Connection::new(&cluster, 0);
+    earlier.expect(&[("auth first", "OK")]);
     std::fs::write(&file, "\u{feff}second\r\n").unwrap();
     testkit::wait_for("the new password", || log_in("second").then_some(()));
     assert!(!log_in("first"));
+    assert_eq!(earlier.receive(), "closed");
     file.close().unwrap();
     testkit::wait_for("the end of the password", || (!log_in("second")).then_some(()));
     Connection::new(&cluster, 0).expect(&[("get k", "NOAUTH")]);

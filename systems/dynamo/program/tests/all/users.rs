@@ -211,3 +211,25 @@ fn emptied_founders_that_wait_for_the_others_admit_nobody() {
     client.expect(&[("get a", "NOAUTH"), ("auth root", "OK")]);
     client.wait_for("get a", "2");
 }
+
+#[test]
+fn a_connection_ends_when_its_login_is_revoked() {
+    let cluster = Cluster::new(PROGRAM, 2);
+    let mut admin = Connection::new(&cluster, 0);
+    admin.wait_for("acl setuser bob on >secret allchannels +@all", "OK");
+    let mut kept = Connection::new(&cluster, 1);
+    kept.expect(&[("auth bob secret", "OK")]);
+    for rule in ["off", "<secret", "resetpass"] {
+        admin.expect(&[("acl setuser ann on >secret >other allchannels +@all", "OK")]);
+        let mut subscriber = log_in(&cluster, 1);
+        subscriber.expect(&[("subscribe news", "[subscribe")]);
+        admin.expect(&[(&format!("acl setuser ann {rule}"), "OK")]);
+        assert_eq!(subscriber.receive(), "closed", "{rule}");
+    }
+    let mut anonymous = Connection::new(&cluster, 0);
+    anonymous.expect(&[("ping", "PONG")]);
+    admin.expect(&[("acl setuser default >root", "OK")]);
+    assert_eq!(anonymous.receive(), "closed");
+    admin.expect(&[("ping", "PONG")]);
+    kept.expect(&[("ping", "PONG")]);
+}

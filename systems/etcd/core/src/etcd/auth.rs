@@ -234,6 +234,25 @@ impl Auth {
         if is_root { Ok(()) } else { Err(AuthError::PermissionDenied) }
     }
 
+    /// Returns whether a client that has logged in under the `earlier` users and roles still has
+    /// its password, and may read all that it could then.
+    pub fn keeps_reads_of(&self, user: &str, earlier: &Auth) -> bool {
+        if !self.is_enabled {
+            return true;
+        }
+        let (Some(before), Some(now)) = (earlier.users.get(user), self.users.get(user)) else {
+            return false;
+        };
+        if !earlier.is_enabled || before.password != now.password {
+            return false;
+        }
+        if before.roles.contains(ROOT) {
+            return now.roles.contains(ROOT);
+        }
+        let permissions = before.roles.iter().filter_map(|role| earlier.roles.get(role)).flatten();
+        permissions.filter(|it| it.read).all(|it| self.check_keys(user, &it.keys, false).is_ok())
+    }
+
     /// Checks that a user may read, or else write, all keys of a range. As in etcd, an empty range
     /// needs the permission for the key at which it starts.
     ///

@@ -1,5 +1,7 @@
 //! Which certificates, versions and cipher suites a node accepts.
 
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
 use super::machine::{CLIENT_TLS, Machine, USUAL};
 
 const URL: &str = "https://127.0.0.1:@0";
@@ -108,6 +110,46 @@ fn a_revocation_list_counts_as_soon_as_it_changes() {
     machine.write("revoked.pem", "damaged");
     assert_eq!(accepted(), [false; 3]);
     node.wait_for("refuses all certificates");
+}
+
+/// Sends a request with these headers, and returns the beginning of the response.
+async fn ask(
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    path: &str,
+    headers: &str,
+) -> String {
+    let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n{headers}\r\n");
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let mut response = vec![0; 4096];
+    let length = stream.read(&mut response).await.unwrap();
+    String::from_utf8_lossy(&response[..length]).into()
+}
+
+#[tokio::test]
+async fn only_the_connections_of_a_revoked_certificate_end() {
+    const UPGRADE: &str = "connection: upgrade\r\nupgrade: websocket\r\n\
+        sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
+    let machine = Machine::new();
+    for name in ["earlier", "revoked", "kept"] {
+        machine.certify(name, "ca", USUAL);
+    }
+    machine.revoke(&["earlier"]);
+    let _node = machine.serve(&flags("--client-crl-file=revoked.pem"));
+    let url = machine.expand(URL).parse().unwrap();
+    let connect = async |name| machine.client(Some(name)).connect(&url, "http/1.1").await.unwrap();
+    let mut kept = connect("kept").await;
+    let mut plain = connect("revoked").await;
+    let mut socket = connect("revoked").await;
+    assert!(ask(&mut kept, "/version", "").await.starts_with("HTTP/1.1 200"));
+    assert!(ask(&mut plain, "/version", "").await.starts_with("HTTP/1.1 200"));
+    assert!(ask(&mut socket, "/v3/watch", UPGRADE).await.starts_with("HTTP/1.1 101"));
+    machine.revoke(&["revoked"]);
+    for mut stream in [plain, socket] {
+        let ended =
+            tokio::time::timeout(testkit::DEADLINE, stream.read_to_end(&mut Vec::new())).await;
+        assert!(ended.is_ok(), "The connection stays open.");
+    }
+    assert!(ask(&mut kept, "/version", "").await.contains("HTTP/1.1 200"));
 }
 
 #[test]

@@ -130,6 +130,7 @@ async fn serve_connection(
         return;
     };
     let has_tls = matches!(stream, Either::Right(_));
+    let revocation = acceptor.revocation(&stream);
     let opening = timeout(PROTOCOL_TIMEOUT, Connection::open(stream)).await;
     let Ok(Ok((mut stream, is_http2))) = opening else { return };
     stream.slot = Some(slot);
@@ -148,14 +149,21 @@ async fn serve_connection(
     let service = Arc::new(service);
     let memory = service.memory.clone();
     let mut served = match is_http2 {
-        true => spawn(connection::serve(stream, service)),
-        false => spawn(http::serve(stream, service, false)),
+        true => spawn(connection::serve(stream, service.clone())),
+        false => spawn(http::serve(stream, service.clone(), false)),
+    };
+    let ended = async {
+        _ = (&mut served).await;
+        // A WebSocket outlives the task of its connection.
+        service.evicted.closed().await;
     };
     tokio::select! {
-        _ = &mut served => {}
+        () = ended => {}
         () = memory.wait_for_stall() => {
             warn!(event = "slow-client", "disconnected a client that does not read its responses");
-            served.abort();
         }
+        () = revocation => acceptor.log_refusal("a client", "its certificate is no longer valid"),
     }
+    served.abort();
+    service.evicted.send_replace(true);
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use node::Address;
 use node::tls::{self, Pins, TlsPolicy};
+use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, ServerConfig};
 
 use crate::error::Error;
@@ -69,6 +70,11 @@ impl Credentials {
     /// Fails if a file cannot be read, or if the key does not belong to the certificate.
     pub fn load(files: TlsFiles) -> Result<Credentials, Error> {
         Credentials::load_with(files, TlsPolicy::default())
+    }
+
+    /// Returns once a change of the files has revoked this chain of a client.
+    pub(crate) async fn wait_for_revocation(&self, chain: &[CertificateDer<'_>]) {
+        self.0.wait_for_revocation(chain).await;
     }
 
     /// Reads the files, and those that the policy names.

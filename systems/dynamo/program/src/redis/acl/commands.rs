@@ -92,7 +92,13 @@ async fn set_user(client: &Client<'_>, name: &Bytes, rules: &[Bytes]) -> Result<
         }
         Ok(())
     };
-    client.caller.front.accounts.change(name, edit).await
+    // A client that changes its own password stays connected, so that it can finish its work.
+    let login = client.profile.details().login.take();
+    let result = client.caller.front.accounts.change(name, edit).await;
+    let mut details = client.profile.details();
+    let is_own = details.user.name == name;
+    details.login = login.filter(|it| !is_own || it.is_valid(&details.user, client.flags));
+    result
 }
 
 /// Returns whether release 4 would not understand a rule, and so deny its user everything.

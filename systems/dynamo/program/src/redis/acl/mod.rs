@@ -12,6 +12,7 @@ pub mod accounts;
 pub mod commands;
 mod copy;
 pub mod denials;
+pub mod logins;
 pub mod rights;
 pub mod scripts;
 pub mod storage;

@@ -147,7 +147,7 @@ pub fn hexadecimal(bytes: &[u8]) -> String {
     text
 }
 
-fn hash(password: &[u8]) -> Bytes {
+pub(super) fn hash(password: &[u8]) -> Bytes {
     hexadecimal(digest(&SHA256, password).as_ref()).into()
 }
 

@@ -3,6 +3,7 @@
 //! A stream can outlive its token, so every check begins with the token again. The order of the
 //! checks is etcd's, because clients act on the error: some make them log in again.
 
+pub mod grant;
 pub mod passwords;
 
 use std::sync::Arc;

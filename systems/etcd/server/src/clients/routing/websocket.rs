@@ -69,10 +69,11 @@ pub fn accept(mut request: Request<Body>, service: Arc<EtcdService>) -> Response
     let authorization = authorization(request.headers());
     request.headers_mut().extend(authorization.map(|value| (AUTHORIZATION, value)));
     *request.method_mut() = Method::POST;
+    let mut evicted = service.evicted.subscribe();
     spawn(async move {
         tokio::select! {
             () = serve(upgrade, request, &service) => {}
-            () = service.memory.wait_for_stall() => {}
+            _ = evicted.changed() => {}
         }
     });
     response

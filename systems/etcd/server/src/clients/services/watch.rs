@@ -3,7 +3,7 @@
 //! An event goes straight into the stream of HTTP/2, so a thousand watchers do not wake a thousand
 //! tasks. The task of a stream only reads requests and waits for the end.
 
-use std::future::{pending, poll_fn};
+use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ use tonic::codegen::tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::{Status, Streaming};
 use tonic_prost::ProstDecoder;
 
+use crate::clients::auth::grant::Grant;
 use crate::clients::auth::{Caller, requires_leader};
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
@@ -110,16 +111,22 @@ impl Session {
     /// Passes the bytes of responses to `send`. Returns the trailers if an error ends the stream.
     async fn run(self, send: impl Fn(Bytes) + Send + Sync + 'static) -> HeaderMap {
         let Session { service, caller, requires_leader, requests } = self;
-        let deliver = move |delivery: Delivery| delivery.into_chunks().for_each(&send);
+        let grant = Arc::new(Grant::new(service.status.clone()));
+        let checked = grant.clone();
+        let deliver = move |delivery: Delivery| {
+            if checked.holds() {
+                delivery.into_chunks().for_each(&send);
+            }
+        };
         let stream = service.watches.open_within(service.memory.events.clone(), deliver);
         service.queue.wake(); // The event loop publishes its state.
         let decoder = ProstDecoder::new(BufferSettings::new(BUFFER, BUFFER));
         let requests = Streaming::new_request(decoder, requests, None, None);
         let error = tokio::select! {
-            Err(error) = process_requests(requests, &stream, &service, &caller) => error,
-            Some(error) = lose_leader(&service, || true), if requires_leader => error,
             // As in etcd, watchers go on when their client makes no further requests.
-            else => pending().await,
+            Err(error) = process_requests(requests, &stream, &service, &caller, &grant) => error,
+            Some(error) = lose_leader(&service, || true), if requires_leader => error,
+            error = grant.wait_for_revocation() => error,
         };
         let mut trailers = HeaderMap::new();
         _ = error.add_header(&mut trailers); // Only the text can fail, after the code was added.
@@ -133,6 +140,7 @@ async fn process_requests(
     stream: &Stream,
     service: &EtcdService,
     caller: &Caller,
+    grant: &Grant,
 ) -> Result<(), Status> {
     while let Some(request) = requests.message().await? {
         service.memory.events.wait_for_room().await;
@@ -142,7 +150,7 @@ async fn process_requests(
             }
             Some(RequestUnion::CreateRequest(request)) => {
                 let watch = Watch::from(request);
-                match service.check_twice(|| service.check_keys(caller, &watch.keys, false)).await {
+                match service.check_twice(|| grant.admit(service, caller, &watch.keys)).await {
                     Ok(()) => stream.create(watch),
                     // The text is that of a client library of Go.
                     Err(error) => stream

@@ -49,6 +49,8 @@ pub struct EtcdService {
     pub(crate) auth_turn: Arc<tokio::sync::Mutex<()>>,
     /// The user whom the certificate of the client names.
     pub(crate) certificate_user: Option<Arc<str>>,
+    /// Becomes true when the node disconnects the client. Its WebSocket subscribes to this.
+    pub(crate) evicted: tokio::sync::watch::Sender<bool>,
     /// Whether the connection of the client has TLS.
     pub(crate) has_tls: bool,
     /// Whether its port leaves everything but gRPC to another one.
@@ -85,6 +87,7 @@ impl EtcdService {
             tokens,
             auth_turn: Arc::default(),
             certificate_user: None,
+            evicted: Default::default(),
             has_tls: false,
             is_only_for_grpc: false,
             header,
@@ -100,7 +103,8 @@ impl EtcdService {
     pub(crate) fn for_connection(&self, user: Option<String>, has_tls: bool) -> EtcdService {
         let (memory, requests) = (self.memory.for_connection(), self.requests.for_connection());
         let certificate_user = user.map(Arc::from);
-        EtcdService { certificate_user, has_tls, memory, requests, ..self.clone() }
+        let evicted = Default::default();
+        EtcdService { certificate_user, evicted, has_tls, memory, requests, ..self.clone() }
     }
 
     /// Returns the protocol that orders the commands.

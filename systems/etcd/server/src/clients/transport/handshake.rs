@@ -76,6 +76,21 @@ impl Acceptor {
         None
     }
 
+    /// Returns a future that ends once the certificate of this connection is revoked.
+    pub fn revocation(&self, stream: &Stream) -> impl Future<Output = ()> + use<> {
+        let chain = match stream {
+            Either::Right(stream) => stream.get_ref().1.peer_certificates().map(<[_]>::to_vec),
+            Either::Left(_) => None,
+        };
+        let checked = self.credentials.clone().zip(chain);
+        async move {
+            match checked {
+                Some((credentials, chain)) => credentials.wait_for_revocation(&chain).await,
+                None => std::future::pending().await,
+            }
+        }
+    }
+
     /// Logs why a client was refused, unless too many were.
     pub fn log_refusal(&self, client: &str, reason: &str) {
         let mut refusals = self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
