@@ -158,12 +158,12 @@ fn info_counts_keys_and_commands() {
 fn a_password_holds_at_every_consistent_node_as_soon_as_it_is_set() {
     let cluster = Cluster::prepared(PROGRAM, 3, &["--consistent"], |_| {});
     let mut admin = Connection::new(&cluster, 0);
-    let mut client = Connection::new(&cluster, 1);
+    let client = || Connection::new(&cluster, 1);
     for _ in 0..3 {
         admin.expect(&[("acl setuser ann on >secret", "OK")]);
-        assert!(client.ask("hello 2 auth ann secret").contains("standalone"));
+        assert!(client().ask("hello 2 auth ann secret").contains("standalone"));
         admin.expect(&[("acl setuser ann <secret", "OK")]);
-        client.expect(&[("auth ann secret", "WRONGPASS")]);
+        client().expect(&[("auth ann secret", "WRONGPASS")]);
     }
 }
 

@@ -51,7 +51,8 @@ async fn serves_and_restores(order: StoreOrder) {
     let mut restored = start(order, |data| {
         let folder = data.parent().unwrap();
         std::fs::write(folder.join("backup.db"), backup).unwrap();
-        let (code, output) = run(folder, &format!("restore backup.db --order {order} --data data"));
+        let line = format!("restore backup.db --order {order} --data data --bump-revision 0");
+        let (code, output) = run(folder, &line);
         assert_eq!(code, Some(0), "{output}");
     });
     let mut clients = restored.clients().await;

@@ -131,7 +131,7 @@ fn another_machine_restores_into_a_standalone_server_only_while_it_has_no_sessio
     // `hello` opens a session, which leaves the tree empty.
     let script = r#"
         "$0" backup unused --from=198.51.100.1:2888 >>2.log 2>&1
-        far "$0" restore unused --into=198.51.100.1:2888 >>2.log 2>&1
+        far "$0" migrate unused --last-zxid=0 --into=198.51.100.1:2888 >>2.log 2>&1
         hello='\0\0\0\54\0\0\0\0\0\0\0\0\0\0\0\0\0\0\234\100\0\0\0\0\0\0\0\0\0\0\0\20%016d'
         close='\0\0\0\10\0\0\0\1\377\377\377\365'
         client='exec 3<>/dev/tcp/198.51.100.1/2181; printf "$0" 0 >&3
