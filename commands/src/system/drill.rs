@@ -125,12 +125,17 @@ impl Runbook for SystemRunbook<'_> {
         self.profile.foreign_reserve
     }
 
-    fn prepare_start(&self, _: &Shell, start: &Start) -> Result<Vec<String>, String> {
+    fn prepare_start(&self, shell: &Shell, start: &Start) -> Result<Vec<String>, String> {
         let mut flags = match self.profile.has_members {
             true => start.member_flags(Machine::peers),
             false => vec![format!("--listen={}", start.node.addresses())],
         };
         flags.extend(self.node_flags().cloned());
+        if let Some(switch) = self.profile.former_default
+            && !shell.has_flag("serve", switch)
+        {
+            flags.retain(|flag| flag != switch);
+        }
         Ok(flags)
     }
 

@@ -18,6 +18,8 @@ pub struct DrillProfile {
     pub(super) slots: Option<SlotConnector>,
     pub(super) bank: Option<BankConnector>,
     pub(super) uncached_flags: Option<&'static [&'static str]>,
+    /// A switch that the last release lacks, because it was its default.
+    pub(super) former_default: Option<&'static str>,
     pub(super) exemptions: Vec<(Procedure, &'static str)>,
     pub(super) backup: Option<BackupFlags>,
     pub(super) secret_flag: Option<&'static str>,
@@ -49,6 +51,7 @@ impl DrillProfile {
             slots: None,
             bank: None,
             uncached_flags: None,
+            former_default: None,
             exemptions: Vec::new(),
             backup: None,
             secret_flag: None,
@@ -68,6 +71,12 @@ impl DrillProfile {
     /// Names its client for transfers, and so says that it has continuous backups.
     pub fn with_bank<B: Bank>(self) -> DrillProfile {
         DrillProfile { bank: Some(BankConnector::of::<B>()), ..self }
+    }
+
+    /// Names a switch that the last release lacks, because it was its default. Nodes of that
+    /// release start without it.
+    pub fn with_former_default(self, switch: &'static str) -> DrillProfile {
+        DrillProfile { former_default: Some(switch), ..self }
     }
 
     /// Names the flags of `serve` with which it reads large values from its data files.

@@ -39,6 +39,10 @@ pub struct Secrets {
 impl SecurityFlags {
     /// Checks the flags, and reads their files.
     pub fn load(&self, system: &impl System, tls: &PeerTls) -> Result<(), Failure> {
+        if self.loaded.get().is_some() {
+            // A file may be a pipe, which has its content only once.
+            return Ok(());
+        }
         let mut peers = self.peers.load()?;
         if peers.allows_no_tls && !tls.is_used() {
             let why = "--allow-peers-without tls needs --peer-cert-file or --peer-auto-tls";

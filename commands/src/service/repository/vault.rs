@@ -118,7 +118,7 @@ impl Vault {
         let first = self.drill.try_restore(scratch, node_flags);
         match self.traits.second_mode.map(|mode| format!("--{mode}")) {
             Some(switch) if first.is_err() && !node_flags.contains(&switch) => {
-                self.drill.try_restore(scratch, &[node_flags, &[switch]].concat())
+                self.drill.try_restore(scratch, &[node_flags, &[switch]].concat()).or(first)
             }
             _ => first,
         }

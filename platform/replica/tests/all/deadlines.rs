@@ -27,13 +27,15 @@ fn it_passes_neither_early_nor_much_later_although_leaders_keep_crashing() {
     for (nodes, seconds) in [(3, 1), (3, 3), (3, 9), (1, 3)] {
         let mut cluster = cluster(nodes);
         cluster.update(ReplicatedCommand::Machine(LEASE));
-        loop {
+        // Elections do not count, and a leader records at least half of its time.
+        for round in 1.. {
             let leader = cluster.leader();
             idle(&mut cluster, seconds);
             if cluster.get(leader).machine().inner().0 != LEASE {
                 break;
             }
-            assert!(cluster.now() < 3 * DURATION, "{nodes} nodes, a crash every {seconds} s");
+            let led = Duration::from_secs(round * seconds);
+            assert!(led <= 2 * DURATION, "{nodes} nodes, a crash every {seconds} s");
             cluster.restart(leader);
         }
         assert!(cluster.now() >= DURATION);

@@ -144,7 +144,7 @@ impl System for Dynamo {
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<crate::drill::Keys>().with_slots::<Self::Client>();
         let profile = profile.with_data_files(&["--data-memory-bytes=8388608"]);
-        Some(profile.with_backups("--from", "--into"))
+        Some(profile.with_former_default("--leaderless").with_backups("--from", "--into"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -89,6 +89,10 @@ impl Drill {
             let words = format!("drill {procedures} --json --writes {}", self.writes);
             let drills = systems.iter().map(|(name, _)| {
                 let mut drill = command(program_of(name, &new), &words);
+                if *name == "dynamo" {
+                    // The other systems cover the code below the consistent mode.
+                    drill.arg("--leaderless");
+                }
                 drill.arg("--upgrade-from").arg(program_of(name, old));
                 drill
             });

@@ -225,7 +225,6 @@ impl Node {
     /// Returns a runner that checks the commands of scripts as a write checks its own.
     fn writing_runner(&self, operation: &Operation, outage: Outage) -> Runner {
         let mut runner = self.runner();
-        runner.is_full = self.is_full();
         runner.increments = self.increment_check(operation, outage);
         runner.needs_subtotals = self.asks_for_majorities(operation.request.consistency);
         runner

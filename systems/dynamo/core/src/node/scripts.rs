@@ -50,7 +50,6 @@ pub(super) struct Runner {
     time_limit: Duration,
     /// The time of all scripts since the last tick.
     pub spent: Duration,
-    pub is_full: bool,
     pub increments: Option<IncrementCheck>,
     /// Whether an increment without room for its subtotal is refused.
     pub needs_subtotals: bool,
@@ -81,11 +80,6 @@ impl Host<'_, '_> {
         Ok(commands::execute(words, self.edit))
     }
 
-    /// Returns the error for commands that add data, if the node has no room.
-    pub fn refusal(&self) -> Option<Reply> {
-        self.runner.is_full.then(|| explain(Failure::Full))
-    }
-
     /// Returns the time after which the engine must stop the script. The node does nothing else
     /// meanwhile.
     pub fn time_limit(&self) -> Duration {
@@ -100,7 +94,6 @@ impl Runner {
             engine,
             time_limit: tick,
             spent,
-            is_full: false,
             increments: None,
             needs_subtotals: false,
             has_overwritten: false,

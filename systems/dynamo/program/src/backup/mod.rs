@@ -215,7 +215,7 @@ impl Restore {
         if (self.exact || !self.replace) && fail_over(&self.cluster.endpoints, ask)? {
             return Err(io::Error::other(if self.exact {
                 "the cluster has keys, so the result would not be that state. Run FLUSHALL first. \
-                 To keep them, restore the file that `repository fetch` writes"
+                 To keep them, restore the file of `repository fetch` with --replace"
             } else {
                 "the cluster has keys, and nothing has changed. Name an empty cluster with \
                  --endpoints, or add --replace to overwrite the keys that the file has too"

@@ -58,6 +58,10 @@ pub struct Flags {
 impl Flags {
     /// Reads the files. A node notices changes of them while it runs.
     pub fn load(&self) -> Result<(), Failure> {
+        if self.has_password() {
+            // The file may be a pipe, which has its content only once.
+            return Ok(());
+        }
         if let Some(path) = &self.requirepass_file {
             let file = Reloading::open(path, |text| hash(text.trim_end_matches(['\r', '\n'])));
             _ = self.password.set(Password::File(file.map_err(Failure::new)?));

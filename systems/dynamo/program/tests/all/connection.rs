@@ -62,11 +62,13 @@ impl Connection {
         }
     }
 
-    /// Sets keys in one pipeline.
+    /// Sets keys, many at the same time.
     pub fn set_all(&mut self, pairs: impl Iterator<Item = (String, String)>) {
         let lines = Vec::from_iter(pairs.map(|(key, value)| format!("set {key} {value}")));
+        self.expect(&[("dynamo.pipeline overlap", "OK")]);
         self.send(&lines.join("\r\n"));
         lines.iter().for_each(|line| assert_eq!(self.receive(), "OK", "{line}"));
+        self.expect(&[("dynamo.pipeline ordered", "OK")]);
     }
 
     /// Repeats a command until its reply contains a text.

@@ -145,15 +145,18 @@ fn a_node_joins_and_another_leaves_and_every_key_keeps_its_copies() {
 
 #[test]
 fn a_sole_founder_that_has_lost_its_disk_does_not_begin_a_second_cluster() {
-    let [first, second, empty] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let founder = Single::start(first.path(), &[]);
     let (port, peers) = (founder.port, format!("127.0.0.1:{}", founder.port + 1));
     let _member = Single::start(second.path(), &["--join", &peers]);
     drop(founder);
     let listen = format!("--listen=127.0.0.1:{port}/{peers}");
-    let (code, text) =
-        run(&["serve", "--leaderless", &listen, "--data", empty.path().to_str().unwrap()]);
-    assert!(code == 3 && text.contains("start it with --join"), "{text}");
+    for mode in [LEADERLESS, &[]] {
+        let empty = tempfile::tempdir().unwrap();
+        let own = ["serve", &listen, "--data", empty.path().to_str().unwrap()];
+        let (code, text) = run(&[&own, mode].concat());
+        assert!(code == 3 && text.contains("start it with --join"), "{text}");
+    }
 }
 
 #[test]

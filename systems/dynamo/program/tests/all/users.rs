@@ -231,5 +231,6 @@ fn a_connection_ends_when_its_login_is_revoked() {
     admin.expect(&[("acl setuser default >root", "OK")]);
     assert_eq!(anonymous.receive(), "closed");
     admin.expect(&[("ping", "PONG")]);
-    kept.expect(&[("ping", "PONG")]);
+    kept.expect(&[("acl setuser default resetpass >other", "OK")]);
+    assert_eq!(admin.receive(), "closed");
 }

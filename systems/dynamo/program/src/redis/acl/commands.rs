@@ -92,12 +92,18 @@ async fn set_user(client: &Client<'_>, name: &Bytes, rules: &[Bytes]) -> Result<
         }
         Ok(())
     };
-    // A client that changes its own password stays connected, so that it can finish its work.
-    let login = client.profile.details().login.take();
-    let result = client.caller.front.accounts.change(name, edit).await;
+    let accounts = &client.caller.front.accounts;
+    if client.profile.details().user.name != name {
+        return accounts.change(name, edit).await;
+    }
+    // A client that sets its own password stays connected, as if it had logged in with the new one.
+    let mut login = client.profile.details().login.take();
+    let result = accounts.change(name, edit).await;
     let mut details = client.profile.details();
-    let is_own = details.user.name == name;
-    details.login = login.filter(|it| !is_own || it.is_valid(&details.user, client.flags));
+    if let (Some(login), Ok(_)) = (&mut login, &result) {
+        login.learn(&details.user, client.flags);
+    }
+    details.login = login;
     result
 }
 

@@ -12,21 +12,28 @@ use crate::redis::front::Front;
 /// The time between two looks at the connections, as between two reads of the users.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// The hash of the password with which a connection has logged in, if it has sent one.
-pub struct Login(Option<Bytes>);
+/// The hashes of the passwords that a connection is known to have.
+pub struct Login(Vec<Bytes>);
 
 impl Login {
     pub fn new(password: Option<&[u8]>) -> Login {
-        Login(password.map(hash))
+        Login(Vec::from_iter(password.map(hash)))
     }
 
-    /// Returns whether the same login would succeed now.
+    /// Notes that the connection has set the present passwords of its own user.
+    pub fn learn(&mut self, user: &User, flags: &Flags) {
+        if !self.is_valid(user, flags) {
+            self.0.clone_from(&user.hashes);
+        }
+    }
+
+    /// Returns whether the connection could log in again now.
     pub fn is_valid(&self, user: &User, flags: &Flags) -> bool {
         let is_right = |hash: &Bytes| {
             user.hashes.contains(hash)
                 || user.name == DEFAULT && flags.password_hash().is_some_and(|own| own == *hash)
         };
-        user.is_on && (needs_no_password(user, flags) || self.0.as_ref().is_some_and(is_right))
+        user.is_on && (needs_no_password(user, flags) || self.0.iter().any(is_right))
     }
 }
 
