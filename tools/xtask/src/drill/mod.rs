@@ -25,7 +25,7 @@ const SYSTEMS: &[(&str, &str)] = &[
     ("bayou", "resize lost-majority"),
     ("bigtable", "backup"),
     ("coda", "lost-majority"),
-    ("dynamo", "replace-volumes full-disks"),
+    ("dynamo", "replace-volumes full-disks --leaderless"),
     ("etcd", "lost-majority backup undo"),
     ("gfs", "replace-volumes lost-majority"),
     ("kerberos", "wrong-clock backup"),
@@ -79,6 +79,10 @@ impl Drill {
         let words = format!("drill --json --writes {}", self.writes);
         let drills = systems.iter().map(|(name, _)| {
             let mut drill = command(program_of(name, &new), &words);
+            if *name == "dynamo" {
+                // The other systems cover the code below the consistent mode.
+                drill.arg("--leaderless");
+            }
             drill.arg("--upgrade-from").arg(program_of(name, &old));
             drill
         });

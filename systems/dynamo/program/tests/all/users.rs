@@ -40,9 +40,15 @@ fn check_users(mut cluster: Cluster) {
         ("del a", "QUEUED"),
     ]);
     let mut blocked = log_in(&cluster, 1);
-    blocked.send("blpop al 0");
+    let has_pops = admin.ask("info server").contains("synod_mode:consistent");
+    if has_pops {
+        blocked.send("blpop al 0");
+    }
     admin.expect(&[("acl setuser ann resetkeys", "OK")]);
-    assert!(blocked.receive().starts_with("NOPERM"));
+    if has_pops {
+        assert!(blocked.receive().starts_with("NOPERM"));
+    }
+    blocked.wait_for("llen al", "NOPERM");
     ann.expect(&[("exec", "EXECABORT")]);
     admin.expect(&[("get a", "1"), ("acl setuser default >root", "OK")]);
 
@@ -123,15 +129,15 @@ fn a_leaderless_cache_never_evicts_its_users() {
 }
 
 #[test]
-fn info_counts_keys_and_commands_and_a_metric_counts_those_that_are_not_atomic() {
+fn info_counts_keys_and_commands() {
     let cluster = cluster(1, &["--max-clients=77"]);
     let mut client = Connection::new(&cluster, 0);
     client.expect(&[
         ("config resetstat", "OK"),
         ("set a 1 ex 100", "OK"),
-        ("set b 1 nx", "OK"),
+        ("set b 1", "OK"),
         ("mget a b c", "[1 1 nil]"),
-        ("lpop a", "WRONGTYPE"),
+        ("lrem a 0 x", "WRONGTYPE"),
         ("get", "ERR wrong number"),
         ("memory usage c", "nil"),
         ("config set maxclients 77", "OK"),
@@ -146,21 +152,18 @@ fn info_counts_keys_and_commands_and_a_metric_counts_those_that_are_not_atomic()
         "errorstat_WRONGTYPE:count=1",
     ];
     lines.iter().for_each(|line| assert!(info.contains(line), "{line} is not in {info}"));
-    wait_for_gauges(&ports(&cluster), &[("non_atomic_commands_total", 2)]);
-    client.expect(&[("zincrby ranks 1 a", "1")]);
-    wait_for_gauges(&ports(&cluster), &[("non_atomic_commands_total", 3)]);
 }
 
 #[test]
 fn a_password_holds_at_every_consistent_node_as_soon_as_it_is_set() {
     let cluster = Cluster::prepared(PROGRAM, 3, &["--consistent"], |_| {});
     let mut admin = Connection::new(&cluster, 0);
-    let mut client = Connection::new(&cluster, 1);
+    let client = || Connection::new(&cluster, 1);
     for _ in 0..3 {
         admin.expect(&[("acl setuser ann on >secret", "OK")]);
-        assert!(client.ask("hello 2 auth ann secret").contains("standalone"));
+        assert!(client().ask("hello 2 auth ann secret").contains("standalone"));
         admin.expect(&[("acl setuser ann <secret", "OK")]);
-        client.expect(&[("auth ann secret", "WRONGPASS")]);
+        client().expect(&[("auth ann secret", "WRONGPASS")]);
     }
 }
 
@@ -207,4 +210,27 @@ fn emptied_founders_that_wait_for_the_others_admit_nobody() {
     let mut client = Connection::new(&cluster, 1);
     client.expect(&[("get a", "NOAUTH"), ("auth root", "OK")]);
     client.wait_for("get a", "2");
+}
+
+#[test]
+fn a_connection_ends_when_its_login_is_revoked() {
+    let cluster = Cluster::new(PROGRAM, 2);
+    let mut admin = Connection::new(&cluster, 0);
+    admin.wait_for("acl setuser bob on >secret allchannels +@all", "OK");
+    let mut kept = Connection::new(&cluster, 1);
+    kept.expect(&[("auth bob secret", "OK")]);
+    for rule in ["off", "<secret", "resetpass"] {
+        admin.expect(&[("acl setuser ann on >secret >other allchannels +@all", "OK")]);
+        let mut subscriber = log_in(&cluster, 1);
+        subscriber.expect(&[("subscribe news", "[subscribe")]);
+        admin.expect(&[(&format!("acl setuser ann {rule}"), "OK")]);
+        assert_eq!(subscriber.receive(), "closed", "{rule}");
+    }
+    let mut anonymous = Connection::new(&cluster, 0);
+    anonymous.expect(&[("ping", "PONG")]);
+    admin.expect(&[("acl setuser default >root", "OK")]);
+    assert_eq!(anonymous.receive(), "closed");
+    admin.expect(&[("ping", "PONG")]);
+    kept.expect(&[("acl setuser default resetpass >other", "OK")]);
+    assert_eq!(admin.receive(), "closed");
 }

@@ -92,7 +92,19 @@ async fn set_user(client: &Client<'_>, name: &Bytes, rules: &[Bytes]) -> Result<
         }
         Ok(())
     };
-    client.caller.front.accounts.change(name, edit).await
+    let accounts = &client.caller.front.accounts;
+    if client.profile.details().user.name != name {
+        return accounts.change(name, edit).await;
+    }
+    // A client that sets its own password stays connected, as if it had logged in with the new one.
+    let mut login = client.profile.details().login.take();
+    let result = accounts.change(name, edit).await;
+    let mut details = client.profile.details();
+    if let (Some(login), Ok(_)) = (&mut login, &result) {
+        login.learn(&details.user, client.flags);
+    }
+    details.login = login;
+    result
 }
 
 /// Returns whether release 4 would not understand a rule, and so deny its user everything.
