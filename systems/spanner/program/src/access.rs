@@ -1,5 +1,6 @@
 //! The flags that decide who may connect, and whether connections are encrypted.
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -9,20 +10,18 @@ use commands::file;
 use commands::system::Logins;
 use gss::{Service, UserNames};
 use net::Reloading;
-use net::tls::Acceptor;
+use net::tls::{Acceptor, TlsStream, Trust, TrustedCas};
 use node::tls::Credentials;
-use spanner_sql::{Accounts, Database};
+use spanner_sql::Accounts;
+use tokio::net::TcpStream;
 
 use crate::scram::Verifier;
-use crate::users::{NO_USER, Users};
+use crate::users::Users;
 
 const SUPERUSER: &str = "postgres";
 
 /// The time between two checks that a session's user is still in the file.
 const REMOVAL_PERIOD: Duration = Duration::from_secs(2);
-
-/// The time between two looks for a catalog of a release, which a restore can bring at any time.
-const MIGRATION_PERIOD: Duration = Duration::from_secs(1);
 
 /// The flags. Their clones share the files that they have read.
 #[derive(Clone, clap::Args)]
@@ -34,8 +33,7 @@ pub struct Access {
     users_file: Option<PathBuf>,
     #[arg(skip)]
     users: Arc<OnceLock<Reloading<Users>>>,
-    /// Clients without a password log in with Kerberos, and need a role. This keytab has the keys
-    /// of postgres/HOST
+    /// Clients without a password log in with Kerberos. This keytab has the keys of postgres/HOST
     #[arg(long, value_name = "FILE")]
     keytab: Option<PathBuf>,
     /// A further realm whose principals are users without @REALM, beside the keytab's. Can be
@@ -58,7 +56,20 @@ pub struct Access {
     #[arg(long, requires = "cert_file")]
     allow_plaintext: bool,
     #[arg(skip)]
-    acceptor: Arc<OnceLock<Acceptor>>,
+    tls: Arc<OnceLock<Tls>>,
+}
+
+/// The server's side of TLS.
+pub struct Tls {
+    acceptor: Acceptor,
+    trusted: TrustedCas,
+}
+
+impl Tls {
+    /// Runs the handshake. Also returns the CAs on which the client relies.
+    pub async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream<TcpStream>, Trust)> {
+        self.trusted.accept(&self.acceptor, stream).await
+    }
 }
 
 impl Access {
@@ -76,7 +87,10 @@ impl Access {
         }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
-            _ = self.acceptor.set(credentials.acceptor().offering(&["postgresql"]));
+            let acceptor = credentials.acceptor().offering(&["postgresql"]);
+            let trusted =
+                TrustedCas::open(self.trusted_ca_file.as_deref()).map_err(Failure::new)?;
+            _ = self.tls.set(Tls { acceptor, trusted });
         }
         Ok(())
     }
@@ -103,8 +117,8 @@ impl Access {
     }
 
     /// Returns the server's side of TLS, if the node has a certificate.
-    pub fn acceptor(&self) -> Option<&Acceptor> {
-        self.acceptor.get()
+    pub fn tls(&self) -> Option<&Tls> {
+        self.tls.get()
     }
 
     /// Returns the keytab and the rule for names, if a user logs in with Kerberos. One who has a
@@ -154,40 +168,6 @@ impl Access {
             }
             was_listed = is_listed;
         }
-    }
-
-    /// Waits for a catalog of a release, and gives roles to the users of the file who have none.
-    pub async fn migrate_users(self, database: Database) {
-        while !database.refresh_catalog().await {
-            tokio::time::sleep(MIGRATION_PERIOD).await;
-        }
-        let mut has_warned = false;
-        loop {
-            if database.has_users_to_migrate()
-                && let Err(why) = self.try_migration(&database).await
-                && !has_warned
-            {
-                has_warned = true;
-                tracing::warn!(
-                    event = "roles",
-                    "the users of an earlier release have not got roles: {why}. A user without one \
-                     acts as postgres if the users file has it, or if it is trusted and postgres \
-                     has no password"
-                );
-            }
-            tokio::time::sleep(MIGRATION_PERIOD).await;
-        }
-    }
-
-    async fn try_migration(&self, database: &Database) -> Result<(), String> {
-        let users = if self.needs_password() { self.users().names() } else { Vec::new() };
-        if users.iter().all(|it| it == NO_USER) {
-            return Err("no --users-file lists them".into());
-        }
-        for note in database.migrate_users(users).await.map_err(|it| it.message.clone())? {
-            tracing::warn!(event = "roles", "{note}");
-        }
-        Ok(())
     }
 
     /// Returns whether the file has a user now.

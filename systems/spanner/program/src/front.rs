@@ -35,6 +35,9 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// The time between two checks while a login waits for the time.
 const HEALTH_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The time between two checks that the roles of the sessions may still log in.
+const REVOCATION_PERIOD: Duration = Duration::from_secs(1);
+
 /// The database and the sessions of a running node.
 pub struct Front {
     pub database: Database,
@@ -71,6 +74,7 @@ impl Front {
         tokio::spawn(async move { collector.collect_notifications().await });
         let reader = database.clone();
         tokio::spawn(async move { reader.deliver_notifications().await });
+        tokio::spawn(watch_roles(database.clone()));
         Front {
             database,
             sessions: Sessions::new(config.me),
@@ -167,5 +171,16 @@ impl Front {
             *warned_at = Some(Instant::now());
             tracing::warn!(event = "login", "{remote} has given a wrong user or password");
         }
+    }
+}
+
+/// Reads the catalog for the first time, and then keeps ending the sessions of revoked roles.
+async fn watch_roles(database: Database) {
+    while !database.refresh_catalog().await {
+        tokio::time::sleep(REVOCATION_PERIOD).await;
+    }
+    loop {
+        tokio::time::sleep(REVOCATION_PERIOD).await;
+        database.end_revoked_sessions().await;
     }
 }

@@ -218,7 +218,6 @@ impl Replication for Sharding {
             tokio::spawn(map::pass_machine_time(node.clone()));
         }
         let front = Arc::new(Front::new(node, config.clone(), &flags));
-        tokio::spawn(flags.access.clone().migrate_users(front.database.clone()));
         let threads = ClientThreads::start(flags.client_threads(), spanner_sql::STACK_BYTES);
         Running { threads, flags, front }
     }

@@ -24,6 +24,7 @@ const MAX_NAME: usize = 63;
 const EXAMPLES: &str = "\
 The password is the first line of standard input. The file keeps only a verifier of it. A node
 reads the file at each login, so a change needs no restart. Each node needs its own copy.
+A user also needs a role: log in as postgres, and run CREATE ROLE NAME LOGIN.
 A removed user can still log in if its role has a password: ALTER ROLE NAME NOLOGIN ends that.
 
   IFS= read -rs word && printf '%s\\n' \"$word\" | synod user postgres --users-file users
@@ -50,11 +51,6 @@ impl Users {
     /// Returns whether nobody can log in.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
-    }
-
-    /// Returns the names of the users.
-    pub fn names(&self) -> Vec<String> {
-        self.0.keys().cloned().collect()
     }
 
     /// Returns whether it has a user.

@@ -1,13 +1,13 @@
 //! Starts sessions: finds the database and the role of a login, and their stored settings.
 //!
-//! Every user acts as `postgres` until the cluster has roles. From then on a user needs one,
-//! except as `role_migration.rs` says.
+//! A user needs a role with LOGIN. A session ends when its role is dropped, or loses LOGIN or the
+//! right to connect to its database.
 //!
 //! A login reads the catalog. If that is unreachable, a node that knows only the roles, databases
-//! and schemas of a new cluster, and no type or extension, admits the user after a second, or after
-//! five if it has never read the catalog. The session's first statement then reads it, and fails
-//! with `28000` if the cluster has roles. Any other node refuses the login with `57P03` after five
-//! seconds.
+//! and schemas of a new cluster, and no type or extension, admits `postgres` after a second, or
+//! after five if it has never read the catalog. The session's first statement then reads it, and
+//! fails with `28000` if the cluster has further roles or a password. Any other login is refused
+//! with `57P03`.
 //!
 //! A login warns of a stored setting that its node does not accept.
 
@@ -15,15 +15,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use spanner_keys::Timestamp;
-use spanner_values::{Error, Report, Result, fail};
+use spanner_values::{Error, Report, Result, error, fail};
 
 use crate::catalog::{
     ALL_DATABASES, Catalog, Class, FIRST_DATABASE, Kind, Namespace, Object, SUPERUSER, Securable,
     privilege,
 };
-use crate::login::{
-    INVALID_AUTHORIZATION, Login, admits_without_role, has_superuser_password, role_of_user,
-};
+use crate::login::{INVALID_AUTHORIZATION, Login, has_superuser_password, role_of_user};
 use crate::settings::{Settings, Source};
 use crate::store::Transaction;
 use crate::{Database, Session, Task};
@@ -54,6 +52,28 @@ impl Database {
             .connect(parameters)
     }
 
+    /// Ends the sessions of this node whose roles could not log in again.
+    pub async fn end_revoked_sessions(&self) {
+        let mut sessions = self.registry.all();
+        sessions.retain(|it| it.role != SUPERUSER);
+        if sessions.is_empty() {
+            return;
+        }
+        // Even an outdated copy is as new as the one with which these sessions have logged in.
+        self.refresh_catalog().await;
+        let catalog = self.snapshot().catalog;
+        for session in sessions {
+            if !may_stay(&catalog, session.role, session.database)
+                && let Some(signal) = self.registry.signal(session.session, session.started)
+            {
+                signal.terminate(error!(
+                    TERMINATED,
+                    "terminating connection because role \"{}\" may no longer log in", session.user
+                ));
+            }
+        }
+    }
+
     /// Updates this node's copy of the catalog. Returns false if that takes more than a second.
     pub fn refresh_catalog(&self) -> Task<'_, bool> {
         let mut reader = Transaction::new(self, &self.new_signal());
@@ -76,10 +96,7 @@ impl Database {
         let patience = if is_plain && has_copy { SHORT_PATIENCE } else { PATIENCE };
         reader.deadline = Some(Timestamp(self.map.now().0 + patience.as_micros() as u64));
         match reader.revalidate().await {
-            Err(error) if !is_plain => {
-                let message = "this node cannot read the catalog: try another";
-                Err(Error::new(CANNOT_CONNECT_NOW, message).with_detail(error.message.clone()))
-            }
+            Err(error) if !is_plain => Err(no_catalog().with_detail(error.message.clone())),
             outcome => Ok(Accounts {
                 database: self.clone(),
                 catalog: reader.snapshot.catalog.clone(),
@@ -139,28 +156,28 @@ impl Accounts {
         let mut settings = Settings::new(parameters)?;
         let catalog = &self.catalog;
         let user = settings.authenticated_user();
-        let role = role_of_user(catalog, user);
-        if role.and_then(Object::role).is_some_and(|it| !it.logs_in) {
-            let message = format!("role \"{user}\" is not permitted to log in");
-            return Err(Error::new(INVALID_AUTHORIZATION, message));
-        } else if role.is_none() && !admits_without_role(catalog, user, self.is_listed) {
+        let Some(role) = role_of_user(catalog, user) else {
+            if self.is_fallback {
+                return Err(no_catalog());
+            }
             let message = format!("role \"{user}\" does not exist");
             let hint = format!("Log in as postgres, and run CREATE ROLE \"{user}\" LOGIN.");
             return Err(Error::new(INVALID_AUTHORIZATION, message).with_hint(hint));
+        };
+        if !logs_in(role) {
+            let message = format!("role \"{user}\" is not permitted to log in");
+            return Err(Error::new(INVALID_AUTHORIZATION, message));
         }
         let Some(database) = catalog.object_named(Class::Database, settings.database()) else {
             fail!(UNDEFINED_DATABASE, "database \"{}\" does not exist", settings.database());
         };
-        let oid = role.map_or(SUPERUSER, |it| it.oid);
-        let names = Namespace::of_stored_texts(catalog, database.oid);
-        if !names.allows(oid, &database.properties, Securable::Database, privilege::CONNECT) {
+        if !may_connect(catalog, role.oid, database) {
             fail!(PRIVILEGE, "permission denied for database \"{}\"", database.name);
         }
         let warnings = apply_stored_settings(&mut settings, database, role);
         let login = Login {
             database: database.oid,
-            role: oid,
-            came_without_role: role.is_none(),
+            role: role.oid,
             is_listed: self.is_listed,
             ..Login::default()
         };
@@ -173,17 +190,32 @@ impl Accounts {
     }
 }
 
+/// Returns whether a session may go on. A dropped database ends its sessions in its own way.
+fn may_stay(catalog: &Arc<Catalog>, role: u32, database: u32) -> bool {
+    catalog.object(role).is_some_and(logs_in)
+        && catalog.object(database).is_none_or(|it| may_connect(catalog, role, it))
+}
+
+fn logs_in(role: &Object) -> bool {
+    role.role().is_some_and(|it| it.logs_in)
+}
+
+fn may_connect(catalog: &Arc<Catalog>, role: u32, database: &Object) -> bool {
+    let names = Namespace::of_stored_texts(catalog, database.oid);
+    names.allows(role, &database.properties, Securable::Database, privilege::CONNECT)
+}
+
+fn no_catalog() -> Error {
+    Error::new(CANNOT_CONNECT_NOW, "this node cannot read the catalog: try another")
+}
+
 /// Returns a warning for each setting that this node does not accept.
-fn apply_stored_settings(
-    settings: &mut Settings,
-    database: &Object,
-    role: Option<&Object>,
-) -> Vec<Report> {
+fn apply_stored_settings(settings: &mut Settings, database: &Object, role: &Object) -> Vec<Report> {
     let mut stored = Vec::new();
     if let Kind::Database { settings } = &database.kind {
         stored.extend(settings.iter().map(|it| (it, Source::Database)));
     }
-    for setting in role.and_then(Object::role).iter().flat_map(|it| &it.settings) {
+    for setting in role.role().iter().flat_map(|it| &it.settings) {
         if setting.database == ALL_DATABASES {
             stored.push((setting, Source::User));
         } else if setting.database == database.oid {

@@ -35,7 +35,6 @@ mod notify;
 mod plan;
 mod prepared;
 mod rewrite;
-mod role_migration;
 mod run;
 mod session;
 mod settings;

@@ -7,8 +7,8 @@ use crate::sync::lock;
 
 pub const INVALID_AUTHORIZATION: &str = "28000";
 
-/// The name of a former role that marks a catalog whose users need no migration. No user has it.
-/// Unlike a new field, it leaves the catalog readable for the nodes of release 4.
+/// The name of a former role that is stored with a cluster's first role. Without it, a node of
+/// release 5 would give a role with SUPERUSER to each user of its file who has none.
 pub const MIGRATION_MARK: &str = "";
 
 /// The OIDs that the names of a login had when it began. They stay, even if their objects go.
@@ -16,11 +16,6 @@ pub struct Login {
     pub database: u32,
     /// The role of `session_user`.
     pub role: u32,
-    /// Whether its user had no role, and began as `postgres`. Its rights then follow its name.
-    pub came_without_role: bool,
-    /// The role that such a session has created for its own user, until it gives that SUPERUSER.
-    /// It does not limit the session, because a dump sets the attributes in a later statement.
-    pub created_role: Mutex<Option<u32>>,
     /// Whether its user has proven a password of the users file.
     pub is_listed: bool,
     /// The name of its temporary schema, once it has asked for one.
@@ -34,8 +29,6 @@ impl Default for Login {
         Login {
             database: FIRST_DATABASE,
             role: SUPERUSER,
-            came_without_role: false,
-            created_role: Mutex::default(),
             is_listed: false,
             temporary: Mutex::default(),
             discarded: Mutex::default(),
@@ -44,18 +37,6 @@ impl Default for Login {
 }
 
 impl Login {
-    /// Returns the role whose rights its user has in a catalog.
-    pub fn role_in(&self, catalog: &Catalog, user: &str) -> Option<u32> {
-        if !self.came_without_role {
-            return Some(self.role);
-        }
-        let Some(own) = role_of_user(catalog, user) else {
-            return admits_without_role(catalog, user, self.is_listed).then_some(SUPERUSER);
-        };
-        let keeps_rights = own.role()?.is_superuser || *lock(&self.created_role) == Some(own.oid);
-        Some(if keeps_rights { SUPERUSER } else { own.oid })
-    }
-
     /// Hides its temporary tables. Its node drops them once the transaction has committed.
     pub fn discard_temporary_schema(&self) {
         let mut discarded = lock(&self.discarded);
@@ -79,15 +60,13 @@ impl Login {
     }
 }
 
-/// Returns the role of a user. Nobody logs in as a predefined one such as `pg_read_all_data`: a
-/// user with that name may be older than the role.
+/// Returns the role of a user. Nobody logs in as a predefined one such as `pg_read_all_data`.
 pub fn role_of_user<'a>(catalog: &'a Catalog, user: &str) -> Option<&'a Object> {
     catalog.object_named(Class::Role, user).filter(|it| it.oid == SUPERUSER || it.oid >= FIRST_OID)
 }
 
-/// Returns whether only users with a role may log in. That is so once a role has been created or
-/// `postgres` has a password, since any other name would get around those.
-pub fn needs_roles(catalog: &Catalog) -> bool {
+/// Returns whether a role has ever been created, or `postgres` has a password.
+pub fn has_own_roles(catalog: &Catalog) -> bool {
     catalog.objects.values().any(|object| match &object.kind {
         Kind::Role(role) => object.oid >= FIRST_OID || role.verifier.is_some(),
         Kind::FormerRole => object.name != MIGRATION_MARK,
@@ -98,26 +77,4 @@ pub fn needs_roles(catalog: &Catalog) -> bool {
 /// Returns whether `postgres` has a password. Otherwise any trusted client can get every right.
 pub fn has_superuser_password(catalog: &Catalog) -> bool {
     catalog.object(SUPERUSER).and_then(Object::role).is_some_and(|it| it.verifier.is_some())
-}
-
-/// Returns whether a user without a role acts as `postgres`: in a cluster without roles, or in one
-/// of a release until its users are migrated.
-pub fn admits_without_role(catalog: &Catalog, user: &str, is_listed: bool) -> bool {
-    if !needs_roles(catalog) {
-        return true;
-    }
-    let is_known = is_listed || !has_superuser_password(catalog);
-    is_known && is_migration_pending(catalog) && namesake(catalog, user).is_none()
-}
-
-/// Returns whether a release has made the roles, and its users may still lack theirs.
-pub fn is_migration_pending(catalog: &Catalog) -> bool {
-    catalog.object_named(Class::FormerRole, MIGRATION_MARK).is_none() && needs_roles(catalog)
-}
-
-/// Returns the present or former role that was meant for a user: `CREATE ROLE Ann` creates `ann`.
-pub fn namesake<'a>(catalog: &'a Catalog, user: &str) -> Option<&'a Object> {
-    let folded = user.to_ascii_lowercase();
-    let former = |name| catalog.object_named(Class::FormerRole, name);
-    former(user).or(former(&folded)).or(role_of_user(catalog, &folded))
 }

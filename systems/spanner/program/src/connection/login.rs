@@ -2,6 +2,7 @@
 
 use std::io;
 
+use net::tls::Trust;
 use spanner_sql::Accounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -15,7 +16,8 @@ use crate::scram::{self, Challenge, MECHANISM};
 /// A connection whose encryption is settled.
 pub struct Opened {
     pub stream: Box<dyn Stream>,
-    pub has_tls: bool,
+    /// The CAs on which the client relies, if it uses TLS.
+    pub trust: Option<Trust>,
     /// The first packet after that.
     pub packet: Result<Opening, Malformed>,
 }
@@ -24,26 +26,26 @@ pub struct Opened {
 pub async fn open(mut stream: TcpStream, access: &Access) -> io::Result<Opened> {
     let (mut first, mut declined) = ([0], Vec::new());
     stream.peek(&mut first).await?;
-    let acceptor = loop {
+    let tls = loop {
         // Since version 17, a client of PostgreSQL can begin with the handshake.
         if first == [net::tls::FIRST_BYTE] {
-            break access.acceptor().ok_or(io::ErrorKind::InvalidData)?;
+            break access.tls().ok_or(io::ErrorKind::InvalidData)?;
         }
         let packet = read_packet(&mut stream).await?;
         let is_request = matches!(packet, Ok(Opening::Tls | Opening::Gssapi));
         if !is_request || declined.contains(&packet) {
-            return Ok(Opened { stream: Box::new(stream), has_tls: false, packet });
+            return Ok(Opened { stream: Box::new(stream), trust: None, packet });
         }
-        if let Some(acceptor) = access.acceptor().filter(|_| packet == Ok(Opening::Tls)) {
+        if let Some(tls) = access.tls().filter(|_| packet == Ok(Opening::Tls)) {
             stream.write_all(b"S").await?;
-            break acceptor;
+            break tls;
         }
         stream.write_all(b"N").await?;
         declined.push(packet);
     };
-    let mut stream = acceptor.accept(stream).await?;
+    let (mut stream, trust) = tls.accept(stream).await?;
     let packet = read_packet(&mut stream).await?;
-    Ok(Opened { stream: Box::new(stream), has_tls: true, packet })
+    Ok(Opened { stream: Box::new(stream), trust: Some(trust), packet })
 }
 
 /// Settles the version of the protocol, and checks the client's ticket or password if it needs one.

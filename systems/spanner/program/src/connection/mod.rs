@@ -8,10 +8,12 @@ mod peer;
 pub mod socket;
 mod statement_span;
 
+use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use net::tls::Trust;
 use socket2::{SockRef, TcpKeepalive};
 use spanner_sql::{Accounts, Error, Session};
 use tokio::net::TcpStream;
@@ -42,6 +44,8 @@ struct Admission {
     accounts: Accounts,
     /// Whether its user is one of the users file.
     is_listed: bool,
+    /// The CAs on which the client relies, if it uses TLS.
+    trust: Option<Trust>,
 }
 
 /// The reason why a connection ends.
@@ -78,7 +82,7 @@ pub async fn serve(
     SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE)?;
     let (remote, deadline) = (stream.peer_addr()?, Instant::now() + LOGIN_TIMEOUT);
     let addresses = [remote, stream.local_addr()?];
-    let Opened { stream, has_tls, packet } =
+    let Opened { stream, trust, packet } =
         timeout_at(deadline, login::open(stream, &flags.access)).await??;
     let (input, mut output) = socket::split(stream);
     let end = match packet {
@@ -86,7 +90,7 @@ pub async fn serve(
             front.cancel(key).await;
             End::Closed
         }
-        Ok(Opening::Startup(_)) if flags.access.needs_tls() && !has_tls => {
+        Ok(Opening::Startup(_)) if flags.access.needs_tls() && trust.is_none() => {
             End::fatal("28000", "this node needs TLS: connect with sslmode=verify-full")
         }
         Ok(Opening::Startup(startup)) => {
@@ -100,7 +104,7 @@ pub async fn serve(
                 if is_listed {
                     accounts.note_listed_user();
                 }
-                Ok(Admission { accounts, is_listed })
+                Ok(Admission { accounts, is_listed, trust })
             };
             match timeout_at(deadline, login).await? {
                 Ok(admission) => {
@@ -135,7 +139,7 @@ pub async fn serve(
 
 async fn run_session(
     startup: &Startup,
-    Admission { accounts, is_listed }: Admission,
+    Admission { accounts, is_listed, trust }: Admission,
     addresses: [SocketAddr; 2],
     flags: &Spanner,
     front: &Front,
@@ -151,15 +155,26 @@ async fn run_session(
     registration.attach(session.canceller());
     let peer = Peer::new(input, output, flags.max_message_bytes(), &front.database);
     let canceller = session.canceller();
-    let revocation = async {
+    let terminate = async |reason: &str| {
+        canceller
+            .terminate(Error::new("57P01", format!("terminating connection because {reason}")));
+        pending().await
+    };
+    let removal = async {
         flags.access.removal(&startup.user).await;
-        let message = "terminating connection because its user was removed";
-        canceller.terminate(Error::new("57P01", message));
-        std::future::pending().await
+        terminate("its user was removed").await
+    };
+    let distrust = async {
+        match trust {
+            Some(trust) => trust.revoked().await,
+            None => pending().await,
+        }
+        terminate("the CA of its certificate is no longer trusted").await
     };
     let Err(end) = tokio::select! {
         biased;
-        never = revocation, if is_listed => never,
+        never = removal, if is_listed => never,
+        never = distrust => never,
         end = messages::serve(session, peer, registration.key, front) => end,
     };
     end

@@ -1,18 +1,19 @@
 //! The beginning of a connection, and passwords.
 
 use std::fs;
-use std::io::Read;
+use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 
 use gss::crypto::{Entropy, KeyKind};
 use gss::{Initiator, Principal, keytab};
+use node::tls::Credentials;
 use synod_spanner::protocol::backend::VERSION;
 use synod_spanner::scram::{self, Challenge, Verifier};
-use testkit::{Cluster, Running, wait_for};
+use testkit::{Cluster, wait_for};
 
 use crate::client::{Client, get};
 use crate::stored::SAMPLES;
-use crate::{PROGRAM, cluster, expect_output, run};
+use crate::{cluster, expect_output, run};
 
 #[test]
 fn the_first_packet_is_obeyed_or_refused() {
@@ -62,6 +63,8 @@ fn only_the_current_password_logs_in() {
     assert_eq!(log_in("postgres", "other").0, refused);
     assert_eq!(log_in("nobody", "first").0, refused);
     assert_eq!(begin(&cluster, "postgres").1.query("SELECT 1").responses(), "E:08P01 closed");
+    assert_eq!(log_in("app", "other").0, "R:12 R:0 E:28000 closed");
+    log_in("postgres", "first").1.rows("CREATE USER app SUPERUSER");
     log_in("app", "other")
         .1
         .rows("CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret SPLIT AT VALUES (1)");
@@ -134,69 +137,82 @@ fn the_command_user_leaves_the_files_beside_its_own() {
 fn a_user_of_the_file_needs_its_role_and_loses_its_sessions_with_its_entry() {
     let directory = tempfile::tempdir().unwrap();
     let flag = format!("--users-file={}", directory.path().join("users").display());
-    assert!(["app", "Report"].iter().all(|user| run(&["user", user, &flag], "word").0));
+    let users = ["postgres", "app", "Report"];
+    assert!(users.iter().all(|user| run(&["user", user, &flag], "word").0));
     let cluster = cluster(1, &[&flag]);
+    log_in(&cluster, "postgres", "word").1.rows("CREATE USER Report; CREATE USER app");
     let (_, mut app) = log_in(&cluster, "app", "word");
-    app.rows("CREATE USER Report; CREATE USER app");
     assert_eq!(log_in(&cluster, "Report", "word").0, "R:12 R:0 E:28000 closed");
     expect_output(&["user", "app", "--remove", &flag], true, "no longer has app");
     assert_eq!(app.responses(), "E:57P01 closed");
 }
 
-/// The backup has the role `clerk`, and the dropped role `former`.
 #[test]
-fn the_users_of_a_release_get_their_roles_once() {
-    let directory = tempfile::tempdir().unwrap();
-    let users = directory.path().join("users").display().to_string();
-    let add = |user| assert!(run(&["user", user, "--users-file", &users], "word").0);
-    ["app", "clerk", "Clerk", "former"].into_iter().for_each(add);
-    let mut cluster = cluster(1, &[]);
-    let (file, into) = (format!("{SAMPLES}/catalog-3.backup"), cluster.peer_endpoint(0));
-    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
-    cluster.stop();
-    let mut arguments = cluster.serve_arguments(0);
-    arguments.push(format!("--users-file={users}"));
-    let start = || {
-        let mut node = Running::spawn(PROGRAM, &arguments);
-        node.wait_for("ready to serve");
-        node
-    };
-    let mut node = start();
-    assert_eq!(log_in(&cluster, "app", "word").0, "R:12 R:0 Z:I");
-    node.wait_for("the user app has got a role with SUPERUSER");
-    node.stop();
-    add("later");
-    let _node = start();
-    assert_eq!(log_in(&cluster, "app", "word").1.rows("SELECT count(*) FROM shop.items"), "1");
-    for user in ["clerk", "Clerk"] {
-        let (_, mut clerk) = log_in(&cluster, user, "word");
-        assert_eq!(clerk.rows("SELECT count(*) FROM shop.large"), "1");
-        assert_eq!(clerk.query("TABLE shop.items").responses(), "E:42501 Z:I");
-    }
-    for user in ["former", "later"] {
-        assert_eq!(log_in(&cluster, user, "word").0, "R:12 R:0 E:28000 closed");
+fn a_role_without_login_loses_its_connections_at_every_node() {
+    let cluster = cluster(2, &[]);
+    let mut admin = Client::new(&cluster.endpoint(1));
+    admin.rows("CREATE USER app");
+    let mut sessions = [0, 1].map(|node| {
+        wait_for("a node that serves", || {
+            let mut client = Client::open(&cluster.endpoint(node));
+            let answer =
+                client.start(VERSION, &["user", "app", "database", "postgres"]).responses();
+            (answer == "R:0 Z:I").then_some(client)
+        })
+    });
+    sessions[0].rows("BEGIN");
+    admin.rows("ALTER ROLE app NOLOGIN");
+    for session in &mut sessions {
+        assert_eq!(session.responses(), "E:57P01 closed");
     }
 }
 
 #[test]
-fn the_trusted_users_of_a_release_need_no_role_while_postgres_has_no_password() {
+fn a_removed_ca_ends_the_connections_of_its_clients() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
+    let [server, kept, removed] = ["server", "kept", "removed"].map(|name| {
+        let mut parameters = rcgen::CertificateParams::new(["localhost".into()]).unwrap();
+        parameters.distinguished_name.push(rcgen::DnType::CommonName, name);
+        let key = rcgen::KeyPair::generate().unwrap();
+        let certificate = parameters.self_signed(&key).unwrap().pem();
+        fs::write(path(name), key.serialize_pem() + &certificate).unwrap();
+        certificate
+    });
+    fs::write(path("trusted"), [&*server, &kept, &removed].concat()).unwrap();
+    let flags = [("cert", "server"), ("key", "server"), ("trusted-ca", "trusted")]
+        .map(|(flag, name)| format!("--{flag}-file={}", path(name).display()));
+    let cluster = cluster(1, &flags.each_ref().map(String::as_str));
+    let [mut staying, mut leaving] = ["kept", "removed"].map(|name| {
+        let own = Some((path(name), path(name)));
+        let config = Credentials::for_client(Some(path("server")), own, false).unwrap().client();
+        let tls = rustls::ClientConnection::new(config, "localhost".try_into().unwrap()).unwrap();
+        let mut stream = rustls::StreamOwned::new(tls, Client::open(&cluster.endpoint(0)).stream);
+        stream.write_all(b"\0\0\0\x17\0\x03\0\0user\0postgres\0\0").unwrap();
+        read_until(&mut stream, b"Z\0\0\0\x05I");
+        stream
+    });
+    fs::write(path("draft"), server + &kept).unwrap();
+    fs::rename(path("draft"), path("trusted")).unwrap();
+    read_until(&mut leaving, b"no longer trusted");
+    staying.write_all(b"Q\0\0\0\x0dSELECT 1\0").unwrap();
+    read_until(&mut staying, b"SELECT 1");
+}
+
+#[test]
+fn a_backup_of_an_earlier_release_admits_no_user_without_a_role() {
     let cluster = cluster(1, &[]);
     let (file, into) = (format!("{SAMPLES}/catalog-3.backup"), cluster.peer_endpoint(0));
     expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
-    let (_, mut app) = begin(&cluster, "app");
-    assert_eq!(app.responses(), "Z:I");
-    assert_eq!(begin(&cluster, "Clerk").1.responses(), "E:28000 closed");
-    app.rows("ALTER ROLE postgres PASSWORD 'own'");
-    assert_eq!(begin(&cluster, "anyone").1.responses(), "E:28000 closed");
+    assert_eq!(begin(&cluster, "app").1.responses(), "E:28000 closed");
+    assert_eq!(begin(&cluster, "clerk").1.responses(), "Z:I");
 }
 
 #[test]
 fn the_password_of_a_role_counts_without_a_file() {
     let cluster = cluster(1, &[]);
-    let (_, mut owner) = begin(&cluster, "root");
-    owner.responses();
+    let mut owner = Client::new(&cluster.endpoint(0));
     owner.rows("ALTER ROLE postgres PASSWORD 'own'");
-    assert_eq!(begin(&cluster, "root").0, "R:10");
     assert_eq!(begin(&cluster, "postgres").0, "R:10");
     assert_eq!(log_in(&cluster, "postgres", "other").0, "E:28P01 closed");
     assert_eq!(log_in(&cluster, "postgres", "own").0, "R:12 R:0 Z:I");
@@ -208,9 +224,8 @@ fn the_password_of_a_role_counts_without_a_file() {
 #[test]
 fn nobody_is_trusted_once_postgres_has_a_password() {
     let cluster = cluster(1, &[]);
-    let (_, mut owner) = begin(&cluster, "root");
-    owner.responses();
-    owner.rows("CREATE USER app PASSWORD 'word'");
+    let mut owner = Client::new(&cluster.endpoint(0));
+    owner.rows("CREATE USER root SUPERUSER; CREATE USER app PASSWORD 'word'");
     assert_eq!(begin(&cluster, "root").0, "R:0");
     owner.rows("ALTER ROLE postgres PASSWORD 'own'; ALTER ROLE app PASSWORD NULL");
     for user in ["root", "app"] {
@@ -224,8 +239,10 @@ fn nobody_is_trusted_once_postgres_has_a_password() {
 fn a_user_of_the_file_gives_itself_no_second_password() {
     let directory = tempfile::tempdir().unwrap();
     let flag = format!("--users-file={}", directory.path().join("users").display());
-    assert!(["root", "ann"].iter().all(|user| run(&["user", user, &flag], "word").0));
+    let users = ["postgres", "root", "ann"];
+    assert!(users.iter().all(|user| run(&["user", user, &flag], "word").0));
     let cluster = cluster(1, &[&flag]);
+    log_in(&cluster, "postgres", "word").1.rows("CREATE USER root SUPERUSER");
     let (_, mut root) = log_in(&cluster, "root", "word");
     root.rows("ALTER ROLE postgres PASSWORD 'own'; CREATE USER ann");
     let (_, mut ann) = log_in(&cluster, "ann", "word");
@@ -281,6 +298,15 @@ fn a_token_of_kerberos_logs_in_at_one_node_only() {
         let token = initiator.token(now, false);
         assert_eq!(present(first, &token), "R:0 Z:I");
         assert_eq!(present(second, &token), "E:28000 closed");
+    }
+}
+
+fn read_until(stream: &mut impl Read, end: &[u8]) {
+    let mut bytes = Vec::new();
+    while !bytes.ends_with(end) {
+        let mut byte = [0];
+        stream.read_exact(&mut byte).unwrap();
+        bytes.extend(byte);
     }
 }
 

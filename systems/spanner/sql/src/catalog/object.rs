@@ -80,8 +80,8 @@ pub enum Kind {
         database: u32,
         version: String,
     },
-    /// The name of a role that was dropped or renamed. Without it, a cluster that has lost its last
-    /// role would give every user every right.
+    /// The name of a role that was dropped or renamed. Without it, a node of release 5 would give
+    /// every user every right in a cluster that has lost its last role.
     FormerRole,
     Composite(Composite),
 }

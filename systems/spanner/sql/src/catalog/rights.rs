@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format::is_default;
 
-/// The role `postgres`. It also stands for every user of a cluster without roles.
+/// The role `postgres`.
 pub const SUPERUSER: u32 = 10;
 /// The grantee PUBLIC.
 pub const EVERYONE: u32 = 0;

@@ -224,7 +224,7 @@ impl SessionState {
             };
             found.clone()
         };
-        if self.names.scope.role != SUPERUSER || self.transaction.database.login.came_without_role {
+        if self.names.scope.role != SUPERUSER {
             self.transaction.revalidate().await?;
         }
         self.check_may_interrupt(&target.activity, kind)?;

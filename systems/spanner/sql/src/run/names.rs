@@ -25,7 +25,7 @@ impl SessionState {
     pub fn namespace_in(&self, catalog: &Arc<Catalog>) -> Arc<Namespace> {
         let login = &self.transaction.database.login;
         let definer = self.definer;
-        let own = self.login_role(catalog);
+        let own = login.role;
         let role =
             definer.or_else(|| self.session_role(catalog, self.settings.user())).unwrap_or(NO_ROLE);
         let find = |name: &str| catalog.object_named(Class::Schema(login.database), name);
@@ -109,7 +109,6 @@ impl SessionState {
     pub fn has_fenced_names(&self) -> bool {
         let is_usual = |name: &String| name == "$user" || name == "public";
         self.names.scope.role == SUPERUSER
-            && !self.transaction.database.login.came_without_role
             && self.names.scope.path.len() == 1
             && self.settings.search_path().iter().all(is_usual)
     }
@@ -154,7 +153,7 @@ impl SessionState {
     /// Fails unless the session may give `role` or `session_authorization` a value.
     pub fn check_identity(&self, setting: &str, name: &str) -> Result<()> {
         let names = self.namespace();
-        let login = self.login_role(&names.catalog);
+        let login = self.transaction.database.login.role;
         let Some(role) = self.session_role(&names.catalog, name) else {
             fail!(INVALID_PARAMETER, "role \"{name}\" does not exist");
         };
@@ -170,16 +169,10 @@ impl SessionState {
         Ok(())
     }
 
-    /// Returns the role whose rights the authenticated user has.
-    pub fn login_role(&self, catalog: &Catalog) -> u32 {
-        let login = &self.transaction.database.login;
-        login.role_in(catalog, self.settings.authenticated_user()).unwrap_or(NO_ROLE)
-    }
-
-    /// Returns the role with a name. The name of the login keeps its meaning, also without a role.
+    /// Returns the role with a name. The name of the login keeps its meaning after a rename.
     pub fn session_role(&self, catalog: &Catalog, name: &str) -> Option<u32> {
         if name == self.settings.authenticated_user() {
-            return Some(self.login_role(catalog));
+            return Some(self.transaction.database.login.role);
         }
         catalog.object_named(Class::Role, name).map(|it| it.oid)
     }

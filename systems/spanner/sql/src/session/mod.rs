@@ -31,7 +31,7 @@ use spanner_values::{Error, Report, Result, Value, error, fail};
 
 use crate::catalog::FIRST_OID;
 use crate::database::Registration;
-use crate::login::{INVALID_AUTHORIZATION, needs_roles};
+use crate::login::{INVALID_AUTHORIZATION, has_own_roles};
 use crate::prepared::{Compiled, Prepared, parse_with_sources};
 use crate::run::Context;
 use crate::settings::{REPLICATION_ROLE, Settings, Source, TEMP_FILE_LIMIT};
@@ -432,7 +432,7 @@ impl Session {
     async fn confirm_login(&mut self) -> Result<()> {
         self.context.transaction.revalidate().await?;
         let catalog = &self.context.transaction.snapshot.catalog;
-        if needs_roles(catalog) {
+        if has_own_roles(catalog) {
             let message = "the login could not read the roles: connect again";
             return Err(Error::new(INVALID_AUTHORIZATION, message));
         }

@@ -108,6 +108,7 @@ const OBEYED: &[Definition] = &[
     ("temp_tablespaces", "", Kind::Only),
     ("transaction_isolation", "serializable", Kind::Isolation),
     ("transaction_read_only", "off", Kind::Bool),
+    ("transaction_timeout", "0", Kind::Only),
     ("transform_null_equals", "off", Kind::Only),
     ("work_mem", "4MB", Kind::Integer(Unit::Kilobyte, 64, i32::MAX)),
 ];
@@ -181,8 +182,10 @@ const WITHOUT_EFFECT: &[Definition] = &[
     ("xmloption", "content", Kind::Word(&["content", "document"])),
 ];
 
-/// The settings that `pg_settings` and SHOW ALL leave out.
-const HIDDEN: [&str; 4] = ["default_with_oids", "is_superuser", "role", "session_authorization"];
+/// The settings that `pg_settings` and SHOW ALL leave out. The last is one of PostgreSQL 17, whose
+/// dumps begin by turning it off.
+const HIDDEN: [&str; 5] =
+    ["default_with_oids", "is_superuser", "role", "session_authorization", "transaction_timeout"];
 
 /// Returns the setting with a name in lower case.
 pub fn find(key: &str) -> Option<&'static Definition> {

@@ -54,7 +54,7 @@ impl Parser<'_> {
             "truncate" => ("table".into(), self.truncate()?),
             "comment" => (String::new(), self.comment()?),
             _ => match self.grant(verb == "grant")? {
-                roles @ Definition::GrantRoles { .. } => ("role".into(), roles),
+                roles @ Definition::GrantRoles(_) => ("role".into(), roles),
                 privileges => (String::new(), privileges),
             },
         };

@@ -56,12 +56,7 @@ impl Parser<'_> {
         let privileges = self.privileges()?;
         let preposition = if is_granted { "to" } else { "from" };
         if !privileges.is_empty() && !names_option && self.eat(preposition) {
-            let members = self.list(Self::role_name)?;
-            if self.is("with") || self.is("granted") {
-                return Err(self.refuse("the right to pass on a role"));
-            }
-            self.cascades();
-            return Ok(Definition::GrantRoles { roles: privileges, members, is_granted });
+            return self.role_grant(privileges, is_granted);
         }
         self.expect("on")?;
         let (kind, is_of_schemas) = self.grant_target()?;
@@ -108,10 +103,41 @@ impl Parser<'_> {
         self.expect(if is_granted { "to" } else { "from" })?;
         let grantees = self.list(Self::role_name)?;
         let is_named = names_option || is_granted && self.eat("with grant option");
-        if self.is("granted") {
-            return Err(self.refuse("GRANTED BY"));
+        let grantor = self.after("granted by", Self::role_name)?;
+        Ok((grantees, GrantOption { is_named, grantor, cascades: self.cascades() }))
+    }
+
+    /// Parses a grant of roles from its members on.
+    fn role_grant(&mut self, roles: Vec<String>, is_granted: bool) -> Result<Definition> {
+        let mut grant = RoleGrant {
+            roles,
+            members: self.list(Self::role_name)?,
+            is_granted,
+            is_admin: false,
+            inherits: None,
+            may_set: true,
+            grantor: None,
+        };
+        let mut has_option = is_granted && self.eat("with");
+        while has_option {
+            if self.eat("admin") {
+                grant.is_admin = self.membership_option()?;
+            } else if self.eat("inherit") {
+                grant.inherits = Some(self.membership_option()?);
+            } else {
+                self.expect("set")?;
+                grant.may_set = self.membership_option()?;
+            }
+            has_option = self.eat(",");
         }
-        Ok((grantees, GrantOption { is_named, cascades: self.cascades() }))
+        grant.grantor = self.after("granted by", Self::role_name)?;
+        self.cascades();
+        Ok(Definition::GrantRoles(grant.into()))
+    }
+
+    fn membership_option(&mut self) -> Result<bool> {
+        let value = self.choose(&[("option", true), ("true", true), ("false", false)]);
+        value.ok_or_else(|| self.unexpected())
     }
 
     /// Parses a list of privileges or roles. It is empty for ALL.

@@ -23,22 +23,6 @@ fn with_roles() -> (Database, Session) {
 }
 
 #[test]
-fn a_user_with_the_name_of_a_predefined_role_has_no_role() {
-    let refused = with_roles().0.connect(&[("user".into(), "pg_read_all_data".into())]);
-    assert_eq!(refused.err().map(|it| it.code), Some("28000"));
-    let node = Database::new(Arc::new(TestMap::default()), Limits::default());
-    let mut session = log_in(&node, "pg_read_all_data", "postgres", 2);
-    assert_eq!(
-        run(&mut session, "create table t (); select current_user"),
-        "CREATE TABLE\npg_read_all_data"
-    );
-    assert_eq!(
-        run(&mut session, "select tableowner from pg_tables where tablename = 't'"),
-        "postgres"
-    );
-}
-
-#[test]
 fn a_login_warns_of_a_stored_setting_that_its_node_does_not_accept() {
     let map = Arc::new(TestMap::default());
     let node = Database::new(map.clone(), Limits::default());
@@ -122,30 +106,5 @@ fn answers_are_those_of_postgresql() {
         ("copy (delete from t returning *) to stdout", "ERROR:  0A000"),
     ] {
         assert_eq!(run(&mut session, text), error);
-    }
-}
-
-#[test]
-fn a_session_from_before_the_first_role_loses_its_rights_with_its_user() {
-    let dump = "create role app; create role root; create role b; alter role root superuser login";
-    for script in ["create role app", dump] {
-        for revocation in ["alter role root nosuperuser", "drop role root"] {
-            let map = Arc::new(TestMap::default());
-            let [mut admin, mut root, mut stranger] =
-                ["postgres", "root", "stranger"].map(|user| {
-                    log_in(&Database::new(map.clone(), Limits::default()), user, "postgres", 1)
-                });
-            run(&mut root, "create table t as select 42");
-            assert_eq!(run(&mut stranger, "table t"), "42");
-            for statement in script.split(';') {
-                assert!(run(&mut root, statement).ends_with(" ROLE"), "{statement}");
-            }
-            assert_eq!(run(&mut root, "table t"), "42");
-            assert!(run(&mut admin, revocation).ends_with(" ROLE"));
-            for statement in ["table t", "create role root", "set session authorization postgres"] {
-                assert_eq!(run(&mut root, statement), "ERROR:  42501", "{revocation}: {statement}");
-                assert_eq!(run(&mut stranger, statement), "ERROR:  42501", "{statement}");
-            }
-        }
     }
 }

@@ -21,6 +21,7 @@ mod parameters;
 mod plans;
 mod policies;
 mod reindex;
+mod roles;
 mod routines;
 mod schema;
 mod sequences;

@@ -105,8 +105,11 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
         "create database x locale 'en_US.UTF-8'",
         "create role s connection limit 1",
         "grant select (v) on t to r",
-        "grant select on t to r granted by postgres",
-        "grant r to postgres with admin option",
+        "grant select on t to r granted by r",
+        "grant pg_read_all_data to r with admin option",
+        "grant pg_read_all_data to r with inherit false",
+        "grant pg_read_all_data to r with set false",
+        "set transaction_timeout = '1s'",
         "alter default privileges grant usage on types to r",
         "alter role postgres nosuperuser",
         "alter table t alter v type bigint",
@@ -197,7 +200,7 @@ fn databases_have_their_own_tables_and_settings() {
     assert_eq!(log_in(&other, "postgres", "shop").err(), Some("3D000"));
     run(&mut a, "create database shop");
     run(&mut a, "alter database shop set default_transaction_isolation = 'read committed'");
-    let mut shop = log_in(&other, "anyone", "shop").unwrap();
+    let mut shop = log_in(&other, "postgres", "shop").unwrap();
     let mut first = connect(&other);
     assert_eq!(run(&mut shop, "show transaction_isolation"), "read committed");
     assert_eq!(run(&mut first, "select count(*) from t"), "300");
@@ -361,7 +364,8 @@ fn a_user_logs_in_while_a_catalog_without_roles_is_unreachable() {
     for state in ["The node has never read the catalog.", "The node has a copy."] {
         wait(map.sleep(Duration::from_secs(1)));
         map.is_down.store(true, SeqCst);
-        let mut session = log_in(&other, "app", "postgres").expect(state);
+        assert_eq!(log_in(&other, "app", "postgres").err(), Some("57P03"), "{state}");
+        let mut session = log_in(&other, "postgres", "postgres").expect(state);
         map.is_down.store(false, SeqCst);
         assert_eq!(run(&mut session, "select count(*) from t"), "300", "{state}");
     }
@@ -374,7 +378,7 @@ fn a_login_with_an_outdated_catalog_gains_no_rights() {
     run(&mut connect(&other), "select count(*) from t");
     run(&mut a, "create user r");
     map.is_down.store(true, SeqCst);
-    let mut session = log_in(&other, "r", "postgres").unwrap();
+    let mut session = log_in(&other, "postgres", "postgres").unwrap();
     map.is_down.store(false, SeqCst);
     assert_eq!(run(&mut session, "select count(*) from t"), "ERROR:  28000");
     assert_eq!(wait(session.parse("", "table t", &[])).map_err(|it| it.code), Err("28000"));
@@ -443,6 +447,7 @@ fn the_schema_of_a_star_chooses_its_table() {
 #[test]
 fn another_node_finds_a_new_table_in_the_schema_of_its_user() {
     let (map, mut a, _) = two_nodes();
+    run(&mut a, "create user app superuser");
     let mut user = log_in(&other_node(&map, 1), "app", "postgres").unwrap();
     assert_eq!(run(&mut user, "select count(*) from t"), "300");
     run(&mut a, "create schema app; create table app.t (k int)");
@@ -498,17 +503,6 @@ fn the_columns_of_system_tables_are_listed_in_the_current_database() {
         let mut session = log_in(&other_node(&map, name.len()), "postgres", name).unwrap();
         assert_eq!(run(&mut session, query), format!("{name}|NULL|{name}"));
     }
-}
-
-#[test]
-fn a_login_without_the_catalog_does_not_escape_the_need_for_a_role() {
-    let (map, mut a, _) = two_nodes();
-    let other = other_node(&map, 1);
-    run(&mut a, "create user r");
-    map.is_down.store(true, SeqCst);
-    let mut session = log_in(&other, "anyone", "postgres").unwrap();
-    map.is_down.store(false, SeqCst);
-    assert_eq!(run(&mut session, "select count(*) from t"), "ERROR:  28000");
 }
 
 #[test]

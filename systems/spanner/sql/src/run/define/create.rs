@@ -132,6 +132,13 @@ impl SessionState {
     ) -> Result<Option<usize>> {
         let typed = self.typed_column(&new.name, new.ty, new.user_type.as_ref())?;
         let mut column = typed.with_collation(new.collation.as_deref())?;
+        // Every dump turns this setting off. Its application expects to sort such a column.
+        if column.has_language() && self.settings.get("check_function_bodies")? == "off" {
+            let feature = format!("restoring column \"{}\" with its collation", new.name);
+            let hint = "Text sorts by code points here. If the application can accept that order, \
+                remove the COLLATE clause from the dump.";
+            return Err(Error::unsupported(feature).with_hint(hint));
+        }
         column.is_not_null = new.is_not_null || new.sequence.is_some();
         column.is_generated = new.is_generated;
         if let (Some(expr), false) = (&new.default, new.is_generated) {

@@ -12,6 +12,9 @@ use crate::catalog::{
 use crate::run::SessionState;
 use crate::settings::spelling;
 
+const LOCALE_HINT: &str = "Text sorts by code points here, as in C.UTF-8, so \"Z\" is before \
+    \"a\". If the application can accept that order, remove the locale from CREATE DATABASE.";
+
 impl SessionState {
     pub(super) fn create_database(
         &mut self,
@@ -24,7 +27,9 @@ impl SessionState {
             if option == "owner" {
                 owner = RoleName::Named(value.clone());
             } else if !is_obeyed(option, value)? {
-                return Err(Error::unsupported(format!("a database with the {option} {value}")));
+                let error = Error::unsupported(format!("a database with the {option} {value}"));
+                let is_of_locale = option.starts_with("lc_") || option.contains("locale");
+                return Err(if is_of_locale { error.with_hint(LOCALE_HINT) } else { error });
             }
         }
         let properties = Properties::new(0, self.role_to_become(&owner)?);
@@ -174,15 +179,15 @@ fn is_obeyed(option: &str, value: &str) -> Result<bool> {
     Ok(match option {
         "template" => ["template0", "template1"].contains(&value),
         "encoding" => ["utf8", "unicode", "6"].contains(&word.as_str()),
-        "locale" | "lc_ctype" => word == "c.utf8",
+        "locale" | "lc_ctype" | "builtin_locale" => word == "c.utf8",
         "lc_collate" => ["c.utf8", "c", "posix"].contains(&word.as_str()),
-        "locale_provider" => word == "libc",
+        "locale_provider" => word == "libc" || word == "builtin",
         "tablespace" => value == "pg_default",
         "strategy" => ["wal_log", "file_copy"].contains(&word.as_str()),
         "connection_limit" => value == "-1",
         "allow_connections" => parse_bool(value) == Some(true),
         "is_template" => parse_bool(value) == Some(false),
-        "icu_locale" | "collation_version" | "oid" => false,
+        "icu_locale" | "icu_rules" | "collation_version" | "oid" => false,
         _ => fail!(SYNTAX, "option \"{option}\" not recognized"),
     })
 }

@@ -13,8 +13,12 @@ impl SessionState {
         let names = self.namespace();
         let found = Securable::WITH_DEFAULTS.into_iter().find(|it| it.code == grant.kind);
         let kind = found.expect("The parser has only these kinds.").kind;
-        let request =
-            self.grant_request(&grant.privileges, &grant.grantees, grant.is_granted, grant.option)?;
+        let request = self.grant_request(
+            &grant.privileges,
+            &grant.grantees,
+            grant.is_granted,
+            &grant.option,
+        )?;
         let schemas = grant.schemas.iter().map(|it| Ok(names.find_schema(it)?.oid));
         let mut places = schemas.collect::<Result<Vec<_>>>()?;
         if places.is_empty() {

@@ -12,6 +12,10 @@ use crate::run::SessionState;
 const NOT_REVOKED: &str = "01006";
 const NOT_GRANTED: &str = "01007";
 
+/// A privilege of PostgreSQL 17, which no role can have here. Its dumps name it for each role that
+/// has got ALL on a table and then lost another privilege.
+const MAINTAIN: &str = "maintain";
+
 /// An object of a grant.
 pub struct Target {
     pub oid: u32,
@@ -26,7 +30,7 @@ pub struct Request<'a> {
     privileges: &'a [String],
     grantees: Vec<u32>,
     is_granted: bool,
-    option: GrantOption,
+    option: &'a GrantOption,
 }
 
 impl SessionState {
@@ -36,20 +40,28 @@ impl SessionState {
             targets.extend(self.grant_targets(grant, name)?);
         }
         let ast::Grant { privileges, grantees, is_granted, option, .. } = grant;
-        let request = self.grant_request(privileges, grantees, *is_granted, *option)?;
+        let request = self.grant_request(privileges, grantees, *is_granted, option)?;
         targets.iter().try_for_each(|it| self.change_grants(it, &request))
     }
 
     pub(super) fn grant_request<'a>(
-        &self,
+        &mut self,
         privileges: &'a [String],
         grantees: &[RoleName],
         is_granted: bool,
-        option: GrantOption,
+        option: &'a GrantOption,
     ) -> Result<Request<'a>> {
         let grantees = self.find_grantees(grantees)?;
         if is_granted && option.is_named && grantees.contains(&EVERYONE) {
             return Err(Error::new(INVALID_GRANT, "grant options can only be granted to roles"));
+        }
+        if let Some(grantor) = &option.grantor
+            && self.find_role(grantor)? != self.namespace().scope.role
+        {
+            fail!(UNSUPPORTED, "grantor must be current user");
+        }
+        if is_granted && privileges.iter().any(|it| it == MAINTAIN) {
+            self.warn(NOT_GRANTED, "MAINTAIN was not granted: only its owner maintains a table");
         }
         Ok(Request { privileges, grantees, is_granted, option })
     }
@@ -72,6 +84,8 @@ impl SessionState {
         let has_any = |it| names.allows(names.scope.role, &object, kind, it);
         if letters.is_empty() && !kind.privileges().chars().any(has_any) {
             fail!(PRIVILEGE, "permission denied for {} {}", target.noun, target.name);
+        } else if wanted.is_empty() {
+            return Ok(());
         } else if letters.is_empty() || letters != wanted && !request.privileges.is_empty() {
             let (code, verb) = if request.is_granted {
                 (NOT_GRANTED, "granted")
@@ -169,7 +183,8 @@ impl Request<'_> {
                 }
             }
         };
-        self.privileges.iter().map(letter).collect()
+        let exists = |name: &&String| *name != MAINTAIN || kind != Securable::Table;
+        self.privileges.iter().filter(exists).map(letter).collect()
     }
 
     /// Returns the privileges and the options that each grantee gains or loses.

@@ -223,9 +223,7 @@ impl Context {
             Definition::Policy(definition) => Box::pin(self.define_policy(definition)).await,
             Definition::Grant(grant) => self.grant(grant),
             Definition::DefaultGrant(grant) => self.alter_default_grants(grant),
-            Definition::GrantRoles { roles, members, is_granted } => {
-                self.grant_roles(roles, members, *is_granted)
-            }
+            Definition::GrantRoles(grant) => self.grant_roles(grant),
             _ => fail!(INTERNAL, "the definition is of a relation"),
         }
     }

@@ -102,7 +102,7 @@ impl SessionState {
             return Err(spanner_values::Error::new(code, message));
         }
         // With the default path, sessions learn only from a fence that `$user` now hides a table.
-        // The catalog does not list the users without a role, so any schema may be that of one.
+        // Any schema may become that of a user.
         if names.scope.temporary != Some(place.schema)
             && let Some(public) = names.schema("public")
             && public.oid != place.schema

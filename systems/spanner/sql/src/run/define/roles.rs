@@ -1,6 +1,8 @@
 //! Roles and their memberships.
 
-use spanner_syntax::ast::{Alteration, Name, ObjectKind, RoleFlag, RoleName, RoleOption};
+use spanner_syntax::ast::{
+    Alteration, Name, ObjectKind, RoleFlag, RoleGrant, RoleName, RoleOption,
+};
 use spanner_values::{Error, Result, Type, code, error, fail};
 
 use super::default_grants::is_in_default_grants;
@@ -8,9 +10,8 @@ use crate::catalog::{
     ALL_DATABASES, Class, DATABASE_OWNER, FIRST_OID, Kind, Object, Properties, Role, SUPERUSER,
     Securable, privilege,
 };
-use crate::login::{MIGRATION_MARK, needs_roles};
+use crate::login::{MIGRATION_MARK, has_own_roles};
 use crate::run::SessionState;
-use crate::sync::lock;
 
 pub const INVALID_GRANT: &str = "0LP01";
 
@@ -18,24 +19,9 @@ impl SessionState {
     pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
         let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
         self.check_role_administration(&new)?;
-        let is_own = name == self.settings.authenticated_user();
-        let existing = self.catalog().object_named(Class::Role, name).map(|it| it.oid);
-        let is_own_first = is_own && self.login_role(&self.catalog()) == SUPERUSER;
-        let oid = if is_own_first && let Some(oid @ FIRST_OID..) = existing {
-            // A script of roles replaces the one that `keep_own_login` has made.
-            self.edit_role(oid, |it| *it = Role { inherits: true, ..Role::default() });
-            oid
-        } else {
-            self.take_role_name(name)?;
-            self.mark_first_role();
-            if !is_own {
-                self.keep_own_login(None);
-            }
-            self.add_object(name, new.properties, new.kind)
-        };
-        if is_own_first {
-            *lock(&self.transaction.database.login.created_role) = Some(oid);
-        }
+        self.take_role_name(name)?;
+        self.mark_first_role();
+        let oid = self.add_object(name, new.properties, new.kind);
         self.set_role_options(oid, options)
     }
 
@@ -120,22 +106,48 @@ impl SessionState {
         Ok(())
     }
 
-    pub(super) fn grant_roles(
-        &mut self,
-        roles: &[String],
-        members: &[RoleName],
-        is_granted: bool,
-    ) -> Result<()> {
-        for name in roles {
+    pub(super) fn grant_roles(&mut self, grant: &RoleGrant) -> Result<()> {
+        if let Some(grantor) = &grant.grantor {
+            // No grantor is stored: a membership lasts whatever becomes of that role.
+            self.role_to_become(grantor)?;
+        }
+        for name in &grant.roles {
             let role = self.find_role(&RoleName::Named(name.clone()))?;
-            for member in members {
-                self.set_membership(role, self.find_role(member)?, is_granted)?;
+            for member in &grant.members {
+                let member = self.find_role(member)?;
+                self.check_membership_options(member, grant)?;
+                if grant.may_set {
+                    self.set_membership(role, member, grant.is_granted)?;
+                }
             }
         }
         Ok(())
     }
 
-    /// Returns the OID of a role. A user without a role may name itself, and then means `postgres`.
+    /// Fails unless the attributes of a member already say what the options of its grant do.
+    /// A membership has no options of its own here, but the dumps of PostgreSQL 16 name them.
+    fn check_membership_options(&self, member: u32, grant: &RoleGrant) -> Result<()> {
+        let names = self.namespace();
+        let inherits = names.role_has(member, |it| it.inherits);
+        let administers = names.role_has(member, |it| it.creates_roles || it.is_superuser);
+        let name = names.catalog.object_name(member);
+        if grant.is_admin && !administers {
+            return Err(Error::unsupported(format!("ADMIN OPTION for role \"{name}\""))
+                .with_hint("Remove the option. Only a role with CREATEROLE can pass roles on."));
+        }
+        let wanted = grant.inherits.unwrap_or(inherits);
+        // With neither SET nor INHERIT, the member gets none of the role's rights.
+        let is_obeyed = if grant.may_set { wanted == inherits } else { !wanted };
+        if !is_obeyed {
+            let hint = "Remove the option. A member can always use SET ROLE, and inherits the \
+                rights of all its roles unless it has NOINHERIT.";
+            let feature = format!("this choice of INHERIT and SET for role \"{name}\"");
+            return Err(Error::unsupported(feature).with_hint(hint));
+        }
+        Ok(())
+    }
+
+    /// Returns the OID of a role.
     pub(super) fn find_role(&self, name: &RoleName) -> Result<u32> {
         let catalog = self.catalog();
         let (name, stored) = match name {
@@ -191,33 +203,14 @@ impl SessionState {
         Ok(())
     }
 
-    /// Notes that no release has made the cluster's roles, if it is about to get its first one.
+    /// Stores [`MIGRATION_MARK`], if the cluster is about to get its first role or password.
     fn mark_first_role(&mut self) {
         let catalog = self.catalog();
-        if !needs_roles(&catalog)
+        if !has_own_roles(&catalog)
             && catalog.object_named(Class::FormerRole, MIGRATION_MARK).is_none()
         {
             self.retire_role_name(MIGRATION_MARK);
         }
-    }
-
-    /// Gives the session's user a role with its present rights, before logins begin to need one.
-    fn keep_own_login(&mut self, verifier: Option<String>) {
-        let catalog = self.catalog();
-        let user = self.settings.authenticated_user().to_owned();
-        if needs_roles(&catalog) || self.is_free_object(Class::Role, &user, false).is_err() {
-            return;
-        }
-        let verifier = if self.transaction.database.login.is_listed { None } else { verifier };
-        let password = if verifier.is_some() { "the same password" } else { "no password" };
-        let role =
-            Role { is_superuser: true, inherits: true, logs_in: true, verifier, ..Role::default() };
-        let new = Object::new(0, &user, Kind::Role(role));
-        self.add_object(&user, new.properties, new.kind);
-        let message = format!(
-            "every user now needs a role, so \"{user}\" has got one with SUPERUSER and {password}"
-        );
-        self.warn(code::WARNING, message);
     }
 
     /// Prepares for a role that takes a name, which must be free.
@@ -229,7 +222,7 @@ impl SessionState {
         Ok(())
     }
 
-    /// Keeps users from logging in with a name that its role gives up.
+    /// Remembers a name that its role gives up.
     fn retire_role_name(&mut self, name: &str) {
         self.add_object(name, Properties::new(0, SUPERUSER), Kind::FormerRole);
     }
@@ -252,7 +245,6 @@ impl SessionState {
                     let verifier = password.map(|it| self.verifier_of(it)).transpose()?;
                     if verifier.is_some() {
                         self.mark_first_role();
-                        self.keep_own_login(verifier.clone());
                     }
                     self.edit_role(oid, |it| it.verifier = verifier);
                     self.warn_if_listed(oid, "PASSWORD");
@@ -327,9 +319,6 @@ impl SessionState {
                 RoleFlag::BypassRls => &mut role.bypasses_policies,
             } = is_set
         });
-        if is_set && matches!(flag, RoleFlag::Superuser) {
-            lock(&self.transaction.database.login.created_role).take_if(|it| *it == oid);
-        }
         Ok(())
     }
 

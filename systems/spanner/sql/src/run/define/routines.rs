@@ -318,8 +318,12 @@ impl SessionState {
             noun: it.noun(),
             name: it.name.clone(),
         };
-        let request =
-            self.grant_request(&grant.privileges, &grant.grantees, grant.is_granted, grant.option)?;
+        let request = self.grant_request(
+            &grant.privileges,
+            &grant.grantees,
+            grant.is_granted,
+            &grant.option,
+        )?;
         objects.iter().try_for_each(|it| self.change_grants(&target(it), &request))
     }
 

@@ -123,11 +123,7 @@ pub enum Definition {
     Routine(Box<RoutineDefinition>),
     Trigger(Box<TriggerDefinition>),
     /// GRANT or REVOKE of roles.
-    GrantRoles {
-        roles: Vec<String>,
-        members: Vec<RoleName>,
-        is_granted: bool,
-    },
+    GrantRoles(Box<RoleGrant>),
     Policy(Box<PolicyDefinition>),
     /// ALTER DEFAULT PRIVILEGES.
     DefaultGrant(Box<DefaultGrant>),
@@ -206,11 +202,29 @@ pub struct Grant {
 }
 
 /// The clauses of GRANT or REVOKE about the right to pass on a privilege.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct GrantOption {
     /// WITH GRANT OPTION, or GRANT OPTION FOR.
     pub is_named: bool,
+    /// GRANTED BY.
+    pub grantor: Option<RoleName>,
     pub cascades: bool,
+}
+
+/// GRANT or REVOKE of roles.
+#[derive(Clone, Debug)]
+pub struct RoleGrant {
+    pub roles: Vec<String>,
+    pub members: Vec<RoleName>,
+    pub is_granted: bool,
+    /// The option ADMIN.
+    pub is_admin: bool,
+    /// The option INHERIT, if it is named.
+    pub inherits: Option<bool>,
+    /// The option SET.
+    pub may_set: bool,
+    /// GRANTED BY.
+    pub grantor: Option<RoleName>,
 }
 
 #[derive(Clone, Debug)]
