@@ -1,7 +1,9 @@
 //! Clients whose texts are not UTF-8.
 
+use testkit::{Running, free_ports};
+
 use crate::client::Client;
-use crate::cluster;
+use crate::{PROGRAM, cluster};
 
 fn query(client: &mut Client, text: &[u8]) -> String {
     client.send(b'Q', [text, b"\0"].concat()).responses()
@@ -34,4 +36,22 @@ fn texts_are_converted_in_both_directions() {
     let copied = latin.query("SET NAMES 'windows-1252'; COPY t TO STDOUT").responses();
     assert_eq!(copied, r"C:SET H d:\xe4\n d:\xe4\n d:\x80\n c C:COPY_3 Z:I");
     assert_eq!(query(&mut latin, b"SELECT '\x81'"), "E:22P05 Z:I");
+}
+
+#[test]
+fn the_time_zones_are_not_those_of_the_machine() {
+    // The directory has one zone, in the shortest form of its file, and so lacks all old names.
+    let zones = tempfile::tempdir().unwrap();
+    let header = [&b"TZif"[..], &[0; 32], &[0, 0, 0, 1, 0, 0, 0, 4]].concat();
+    std::fs::write(zones.path().join("UTC"), [&header[..], &[0; 6], b"UTC\0"].concat()).unwrap();
+    let port = free_ports(1);
+    let directory = zones.path().display();
+    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
+    let mut arguments = vec![format!("TZDIR={directory}"), PROGRAM.into(), "serve".into(), listen];
+    arguments.extend(["--with-parent".into(), format!("--data={directory}/data")]);
+    let mut node = Running::spawn("env", &arguments);
+    node.wait_for("ready to serve");
+    let mut client = Client::new(&format!("127.0.0.1:{port}"));
+    client.rows("SET TimeZone = 'Asia/Calcutta'");
+    assert_eq!(client.rows("SELECT timestamptz '2026-01-01 00:00+00'::time"), "05:30:00");
 }

@@ -1,8 +1,9 @@
 //! Dates, times and time zones. The calendar is proleptic Gregorian, and counts from 2000.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
-use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 
 use crate::{Error, Result, Type, error, fail};
 
@@ -37,6 +38,10 @@ pub(crate) const ABBREVIATIONS: [(&str, i64); 16] = [
     ("jst", 9),
 ];
 
+/// IANA's zones, which the program brings along. Those of a machine may lack the old names that
+/// clients send, and nodes with different ones would compute different index entries.
+pub(crate) static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
+
 /// A time zone.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Zone {
@@ -66,7 +71,7 @@ impl Zone {
             }
             return Self::fixed(-west).map(|zone| Zone { name: upper, ..zone });
         }
-        let rules = TimeZone::get(name).ok()?;
+        let rules = ZONES.get(name).ok()?;
         Some(Zone { name: rules.iana_name().unwrap_or(name).into(), rules })
     }
 

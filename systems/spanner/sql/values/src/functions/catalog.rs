@@ -173,8 +173,8 @@ fn add_lists(all: &mut Registry) {
     all.add_records("pg_timezone_names", ": record stable", &ZONE, |_, environment| {
         let seconds = environment.transaction_start / 1_000_000 + SECONDS_BEFORE_2000;
         let now = jiff::Timestamp::from_second(seconds).unwrap_or_default();
-        let zones = jiff::tz::db().available().filter_map(|name| {
-            let zone = jiff::tz::TimeZone::get(name.as_str()).ok()?;
+        let zones = crate::calendar::ZONES.available().filter_map(|name| {
+            let zone = crate::calendar::ZONES.get(name.as_str()).ok()?;
             let facts = zone.to_offset_info(now);
             Some(vec![
                 name.as_str().into(),
