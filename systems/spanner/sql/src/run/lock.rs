@@ -54,9 +54,6 @@ impl Operator {
             let is_streamed = is_streamed(&self.inputs[0].plan);
             context.transaction.note_skipping_scan(table.table.oid, is_streamed);
             context.transaction.note_candidates(&row_keys(table, &rows));
-            if context.chose_serializable {
-                context.transaction.note_chosen_level();
-            }
             skips = true;
         }
         if locking.is_of_select && context.frame.view.is_some() {

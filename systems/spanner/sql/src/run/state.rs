@@ -34,8 +34,6 @@ pub struct SessionState {
     pub is_read_only: bool,
     /// Whether the transaction would be read-only even if it did not read the past.
     pub chose_read_only: bool,
-    /// Whether the application has asked for SERIALIZABLE, and not merely got the node's default.
-    pub chose_serializable: bool,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// The nodes that the running definition must respect.
@@ -78,7 +76,6 @@ impl SessionState {
             statement_start: 0,
             is_read_only: false,
             chose_read_only: false,
-            chose_serializable: false,
             is_single: false,
             old_nodes: OldNodes::None,
             advisory: Advisory::default(),

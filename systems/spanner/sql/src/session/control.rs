@@ -64,7 +64,6 @@ impl Session {
             context.environment.transaction_start = context.clock();
             context.is_read_only = context.settings.is_read_only();
             context.chose_read_only = context.is_read_only;
-            context.chose_serializable = context.settings.chooses_serializable();
             context.failed_modes = None;
             self.block = Block::Fresh;
             if let Some(time) = self.time_of_settings() {
@@ -284,7 +283,6 @@ impl Session {
             fail!(NO_TRANSACTION, "AND CHAIN can only be used in transaction blocks");
         }
         let modes = self.context.failed_modes.take().unwrap_or_else(|| self.context.modes());
-        let chose_serializable = self.context.chose_serializable;
         let tag =
             self.change_block(if commits { &Control::Commit } else { &Control::Rollback }).await?;
         self.open(&portal.prepared)?;
@@ -297,7 +295,6 @@ impl Session {
                 self.set(name, Some(&value), true)?;
             }
         }
-        self.context.chose_serializable = chose_serializable;
         Ok(tag)
     }
 
@@ -483,9 +480,6 @@ impl Session {
             ("transaction_isolation", value) => {
                 let default = self.context.state.settings.isolation();
                 let isolation = value.map_or(Ok(default), |it| parse_isolation(name, it))?;
-                if value.is_some() && isolation == Isolation::Serializable {
-                    self.context.state.chose_serializable = true;
-                }
                 let is_late = has_begun || !self.savepoints.is_empty();
                 // This changes nothing under PostgreSQL's default, and ours keeps its promises.
                 let is_met = isolation == Isolation::ReadCommitted

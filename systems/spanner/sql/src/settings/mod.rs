@@ -263,12 +263,6 @@ impl Settings {
         self.current.isolation
     }
 
-    /// Returns whether the client, its role or its database has made that level SERIALIZABLE.
-    pub fn chooses_serializable(&self) -> bool {
-        self.isolation() == Isolation::Serializable
-            && self.current.source("default_transaction_isolation") > Source::Server
-    }
-
     pub fn idle_timeout(&self, is_in_transaction: bool) -> Option<Duration> {
         self.current.idle_timeouts[usize::from(is_in_transaction)]
     }

@@ -5,12 +5,6 @@
 //! with locks, around the rows that were returned or skipped, and fails if a result differs. A scan
 //! that has stopped early counts only up to its last such row, so the workers of a queue conflict
 //! neither with each other nor with the producers at its end.
-//!
-//! A writer is always checked if its application has asked for SERIALIZABLE. One that merely has
-//! the node's default level would run at READ COMMITTED in PostgreSQL, and might not retry. It is
-//! checked if it goes on to use other rows of a scanned table, or writes any other row after a
-//! query has run out. Otherwise new rows count as skipped for it, or every producer would abort the
-//! workers of a queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -49,8 +43,6 @@ pub(super) struct SkippingReads {
     needs_whole_scans: bool,
     /// Whether the transaction has since read other rows of those tables. They may be newer.
     has_other_reads: bool,
-    /// Whether the application has asked for this level.
-    is_level_chosen: bool,
     /// Whether the session's last check has failed, so that each scan is locked at once.
     is_retry: bool,
 }
@@ -72,11 +64,6 @@ impl SkippingReads {
     /// Returns whether a key belongs to a scanned table.
     fn has_scanned(&self, key: &[u8]) -> bool {
         self.tables.contains(&oid_of(key))
-    }
-
-    fn may_depend_on_scans(&self, written: &Bytes) -> bool {
-        self.is_level_chosen
-            || (self.is_exhausted || self.has_scanned(written)) && self.is_other_row(written)
     }
 
     fn is_other_row(&self, key: &Bytes) -> bool {
@@ -166,11 +153,6 @@ impl Transaction {
         self.skipping.tables.insert(table);
     }
 
-    /// Notes that the application has asked for its level, so that any write relies on the scans.
-    pub fn note_chosen_level(&mut self) {
-        self.skipping.is_level_chosen = true;
-    }
-
     /// Notes the keys of rows that SKIP LOCKED returns or skips.
     pub fn note_candidates(&mut self, keys: &[Bytes]) {
         if self.mode == Mode::Locking && self.skipping.key_bytes < MAX_KEY_BYTES {
@@ -200,9 +182,7 @@ impl Transaction {
         }
         let none = Found::default();
         let mut writes = self.buffer.writes_in(&Span::default(), &none);
-        self.skipping.has_other_reads
-            || self.buffer.has_runs()
-            || writes.any(|(key, _)| self.skipping.may_depend_on_scans(key))
+        self.skipping.has_other_reads || self.buffer.has_runs() || writes.next().is_some()
     }
 
     /// Locks the scans of SKIP LOCKED. Fails if a row that was no candidate has changed.

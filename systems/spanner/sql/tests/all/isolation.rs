@@ -136,11 +136,11 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
             ("abs(v) > 1 order by k limit 1", "update t set v = 7 where k = 1", insert, failure),
             ("v = 7", rival, "select k from t where k = 9", failure),
             ("v = 7", "insert into t values (9, 9)", insert, "COMMIT"),
-            // The workers of a queue do not conflict with its producers.
-            ("v > 1", rival, "delete from t where k = 2", "COMMIT"),
+            ("v > 1", rival, "delete from t where k = 2", failure),
+            ("v > 1 order by -v limit 1", rival, "insert into done values (2)", failure),
+            // The worker of a queue does not conflict with a producer at its end.
             ("v > 1 limit 1", rival, insert, "COMMIT"),
-            ("v > 1 order by -v limit 1", rival, "insert into done values (2)", "COMMIT"),
-            ("v > 1", rival, "table done; delete from t where k = 2", "COMMIT"),
+            ("k > 1 order by k limit 1", rival, "delete from t where k = 2", "COMMIT"),
         ] {
             let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
             run(&mut b, &format!("{index}; create table done (k int primary key); table t"));
@@ -153,22 +153,11 @@ fn a_serializable_writer_fails_if_skip_locked_has_missed_a_new_row() {
 }
 
 #[test]
-fn workers_that_miss_each_others_rows_both_commit_only_if_they_have_named_no_level() {
-    for (setting, begin, outcome) in [
-        ("", "begin", "COMMIT"),
-        ("", "begin isolation level serializable", "ERROR:  40001"),
-        ("", "begin; set transaction isolation level serializable", "ERROR:  40001"),
-        ("begin isolation level serializable; commit", "begin", "COMMIT"),
-        ("set default_transaction_isolation = serializable", "begin", "ERROR:  40001"),
-        ("set default_transaction_isolation = serializable", "begin; reset all", "ERROR:  40001"),
-        ("", "begin; set default_transaction_isolation = 'read committed'", "COMMIT"),
-        ("", "begin; savepoint s; set transaction isolation level read committed", "COMMIT"),
-        ("", "begin; commit and chain", "COMMIT"),
-        ("", "begin isolation level serializable; rollback and chain", "ERROR:  40001"),
-    ] {
+fn serializable_workers_that_miss_each_others_rows_do_not_both_commit() {
+    for begin in ["begin", "begin isolation level serializable", "begin; commit and chain"] {
         let (_, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
         for (worker, v) in [(&mut a, 1), (&mut b, 2)] {
-            run(worker, &format!("table t; {setting}"));
+            run(worker, "table t");
             run(worker, begin);
             let jobs = format!("select k from t where v = {v} for update skip locked");
             assert_eq!(run(worker, &jobs), v.to_string());
@@ -177,7 +166,7 @@ fn workers_that_miss_each_others_rows_both_commit_only_if_they_have_named_no_lev
         assert_eq!(run(&mut a, "update t set v = 2 where k = 1"), "UPDATE 1");
         assert_eq!(run(&mut b, "update t set v = 1 where k = 2"), "UPDATE 1");
         assert_eq!(run(&mut a, "commit"), "COMMIT");
-        assert_eq!(run(&mut b, "commit"), outcome, "{setting}; {begin}");
+        assert_eq!(run(&mut b, "commit"), "ERROR:  40001", "{begin}");
     }
 }
 
