@@ -1,7 +1,7 @@
 //! The system's tables in FROM, and the columns `tableoid`, `ctid` and `xmax`.
 //!
-//! `ctid` is the key of a row as a `bytea`. `xmax` exists only in RETURNING of an INSERT, where it
-//! is 0 for a new row and 1 for one that ON CONFLICT has updated.
+//! `xmax` exists only in RETURNING of an INSERT, where it is 0 for a new row and 1 for one that
+//! ON CONFLICT has updated.
 
 use spanner_syntax::ast::Alias;
 use spanner_values::{Error, Expr, Result, Type, fail, overloads};
@@ -61,9 +61,9 @@ impl Binder<'_> {
         Ok(FromItem::new(Source::Query(Query::System(table)), columns))
     }
 
-    /// Lets a stored table have `ctid`, the key in this column, and `tableoid`, its start.
+    /// Lets a stored table have `ctid` and `tableoid`, which come from the key in this column.
     pub(super) fn add_table_oid(&mut self, table: &Table, alias: &Alias, key: usize) {
-        let mut field = Field::new("ctid", Typed::new(row_address(key), Type::Bytea));
+        let mut field = Field::new("ctid", Typed::new(row_address(table, key), Type::Tid));
         field.origin = (table.oid, CTID_NUMBER);
         self.level().system_columns.push((alias.name.clone(), field));
         // Earlier releases let a column take the name.
@@ -74,15 +74,16 @@ impl Binder<'_> {
     }
 
     /// Returns whether a variable, or a column of any enclosing query, has a name. Earlier releases
-    /// had no `ctid` or `xmax`, so those yield to it. A computed `bytea` does not count, because it
-    /// may be an address, such as `min(ctid) AS ctid`.
+    /// had no `ctid` or `xmax`, so those yield to it. A computed `tid` does not count, as in
+    /// `min(ctid) AS ctid`. Neither does a `bytea`, which that was in a view of release 5.
     pub(super) fn is_name_of_user(&mut self, name: &str) -> bool {
         let is_stored = |field: &Field| {
             let (relation, number) = field.origin;
             number > 0 && self.names.catalog.table(relation).is_ok()
         };
+        let is_address = |field: &Field| matches!(field.value.ty, Type::Tid | Type::Bytea);
         let mut fields = self.levels.iter().flat_map(|it| &it.fields);
-        fields.any(|it| it.name == name && (it.value.ty != Type::Bytea || is_stored(it)))
+        fields.any(|it| it.name == name && (!is_address(it) || is_stored(it)))
             || self.variables.as_mut().is_some_and(|it| it.find(None, name).is_some())
     }
 

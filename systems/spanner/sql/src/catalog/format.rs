@@ -154,7 +154,8 @@ fn first_version_with(ty: Type) -> u8 {
         | Regrole | Regdictionary | Regcollation | Xid | Aclitem | NodeTree | Composite(_)
         | Enum(_) => NAMED,
         Bit | Varbit | Jsonpath | Range(_) | Citext | Xid8 => MORE_TYPES,
-        TsVector | TsQuery | Regconfig => SEARCH,
+        // Only a temporary table has a `tid`, so no other node reads its values.
+        TsVector | TsQuery | Regconfig | Tid => SEARCH,
     }
 }
 

@@ -1,22 +1,25 @@
-//! The *address* of a row is its key as a value, which SQL calls `ctid`.
+//! The *address* of a row is its key with a digest of its columns. SQL calls it `ctid`.
+
+use std::ops::Range;
 
 use spanner_values::{Expr, Type, overloads};
 
 use super::IndexRule;
+use crate::catalog::Table;
 
 const FUNCTION: &str = "key/row";
 
-/// Returns the address of the row whose key is in a column. It is a call, because the filter of a
-/// replica has no such column, and gets no predicate with a function that it does not know.
-pub fn row_address(key: usize) -> Expr {
-    Expr::Call(&overloads(FUNCTION)[0], vec![Expr::Column(key)])
+/// Returns the address of a row of a table. Its key is in this column, which follows all others.
+pub fn row_address(table: &Table, key: usize) -> Expr {
+    let first = key - table.columns.len();
+    let columns = table.live_columns().map(|(place, _)| first + place);
+    let arguments = [key].into_iter().chain(columns).map(Expr::Column).collect();
+    Expr::Call(&overloads(FUNCTION)[0], arguments)
 }
 
-/// Returns the value or the array with which a predicate compares the address of a row.
-pub fn compared_address(predicate: &Expr) -> Option<&Expr> {
-    let (Expr::Compare(_, pair) | Expr::Any(_, _, pair)) = predicate else { return None };
-    let side = pair.iter().position(is_address)?;
-    Some(&pair[1 - side])
+/// Returns whether a predicate reads the address of the row in these columns.
+pub fn reads_address(predicate: &Expr, columns: &Range<usize>) -> bool {
+    predicate.contains(&mut |it| is_address(it) && it.columns().contains(&(columns.end - 1)))
 }
 
 /// Returns whether an expression is the address of a row.
@@ -25,14 +28,14 @@ pub fn is_address(expr: &Expr) -> bool {
 }
 
 impl IndexRule {
-    /// Returns the rows of a table with this many columns as a unique index of their addresses.
-    pub fn of_addresses(width: usize) -> IndexRule {
+    /// Returns the rows of a table as a unique index of their addresses.
+    pub fn of_addresses(table: &Table) -> IndexRule {
         IndexRule {
             name: "ctid".into(),
             is_unique: true,
             has_entries: true,
-            keys: vec![row_address(width)],
-            types: vec![Type::Bytea],
+            keys: vec![row_address(table, table.columns.len())],
+            types: vec![Type::Tid],
             ..IndexRule::default()
         }
     }

@@ -24,6 +24,12 @@ const PATTERN_SELECTIVITY: f64 = 0.1;
 pub const SEARCH_SELECTIVITY: f64 = 0.005;
 const OTHER_SELECTIVITY: f64 = 0.5;
 
+/// PostgreSQL's `cpu_tuple_cost`, the unit in which EXPLAIN shows the cost of one row.
+const POSTGRES_ROW_COST: f64 = 0.01;
+
+/// The width that EXPLAIN shows for a column. The statistics have none.
+const ASSUMED_COLUMN_BYTES: usize = 8;
+
 /// No predicate is assumed to reject all rows.
 const MIN_SELECTIVITY: f64 = 1e-9;
 
@@ -49,6 +55,13 @@ impl Estimate {
             _ => SOURCE_ROWS,
         };
         Estimate { rows, cost: rows }
+    }
+
+    /// Returns it in PostgreSQL's form, which `postgres_fdw` reads.
+    pub(super) fn describe(self, columns: usize) -> String {
+        let cost = self.cost * POSTGRES_ROW_COST;
+        let width = columns * ASSUMED_COLUMN_BYTES;
+        format!("  (cost=0.00..{cost:.2} rows={:.0} width={width})", self.rows)
     }
 
     /// Returns the estimate for the rows that pass a filter.

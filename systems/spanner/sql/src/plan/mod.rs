@@ -108,6 +108,16 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// Also returns the estimates of a query, as the first line of EXPLAIN ends with them.
+    fn work_with_costs(&mut self, work: logical::Work<Query>) -> Result<(Work, Option<String>)> {
+        let logical::Work::Query(Query::Select(select)) = work else {
+            return Ok((self.work(work)?, None));
+        };
+        let columns = select.shown;
+        let (plan, estimate) = self.select(*select)?;
+        Ok((Work::Query(plan.into()), Some(estimate.describe(columns))))
+    }
+
     fn change(&mut self, change: logical::Change<Query>) -> Result<Change> {
         Ok(Change {
             source: self.query(change.source)?,
@@ -160,11 +170,14 @@ impl<'a> Planner<'a> {
                 Plan::Analysis(self.work(*subject)?, options)
             }
             Query::Explain(subject, options) => {
-                let subject = self.work(*subject)?;
+                let (subject, costs) = self.work_with_costs(*subject)?;
                 let explanation = Explanation::new(self.environment, options, None);
                 let ty = if options.is_json { Type::Json } else { Type::Text };
-                let lines =
-                    explanation.lines(&subject, self.subqueries.iter().collect()).into_iter();
+                let mut lines = explanation.lines(&subject, self.subqueries.iter().collect());
+                if !options.omits_costs && !options.is_json && options.markup.is_none() {
+                    lines[0].extend(costs);
+                }
+                let lines = lines.into_iter();
                 Plan::Values(lines.map(|line| vec![Expr::Constant(line.into(), ty)]).collect())
             }
         }))

@@ -5,6 +5,7 @@ use spanner_values::{Comparison, Expr};
 use crate::catalog::Index;
 use crate::logical::{
     Conditions, FromClause, FromItem, JoinTree, LockedTable, Locking, Query, Source, TableSource,
+    reads_address,
 };
 
 /// A row that changes while the statement waits must pass those conditions, whatever the plan.
@@ -13,6 +14,8 @@ pub fn note_locks(from: &mut FromClause) {
     find_tables(&from.tree, &from.used, false, &mut tables);
     for table in &mut tables {
         table.may_move &= !fixes_primary_key(&from.tree.predicates, table);
+        table.is_addressed =
+            from.tree.predicates.iter().any(|it| reads_address(it, &table.columns));
     }
     if !tables.is_empty() {
         let captured = captured_columns(&from.tree);
@@ -64,6 +67,7 @@ fn find_tables(tree: &JoinTree, used: &[bool], is_nullable: bool, tables: &mut V
                     may_move: table.primary_key().is_some()
                         || family.is_some()
                         || table.partition.is_some(),
+                    is_addressed: false,
                     family: family.clone(),
                 }),
             Source::Join(inner) => find_tables(inner, used, is_nullable, tables),

@@ -23,7 +23,7 @@ use spanner_values::{Comparison, Expr};
 use crate::logical::predicates::{may_fail, simplify};
 use crate::logical::{
     Change, FromClause, IndexRule, JoinTree, LogicalPlan, Query, Source, Subquery, SubqueryKind,
-    Work, row_address,
+    Work, is_address, row_address,
 };
 
 pub fn statement(plan: &mut LogicalPlan) {
@@ -107,9 +107,9 @@ fn join_tree(tree: &mut JoinTree, pushed: Vec<Expr>, used: &[bool]) {
             Source::Table(source) => {
                 let key = item.columns.end - 1;
                 let seeks_address = |predicate: &Expr| match predicate {
-                    Expr::Compare(Comparison::Equal, pair) | Expr::Any(_, _, pair) => {
-                        pair.contains(&row_address(key))
-                    }
+                    Expr::Compare(Comparison::Equal, pair) | Expr::Any(_, _, pair) => pair
+                        .iter()
+                        .any(|it| is_address(it) && *it == row_address(&source.table, key)),
                     _ => false,
                 };
                 let all = item.on.iter().flatten().chain(&item.predicates);
@@ -117,7 +117,7 @@ fn join_tree(tree: &mut JoinTree, pushed: Vec<Expr>, used: &[bool]) {
                     && source.family.is_none()
                     && all.chain(&tree.predicates).any(seeks_address)
                 {
-                    source.indexes.push(IndexRule::of_addresses(source.table.columns.len()));
+                    source.indexes.push(IndexRule::of_addresses(&source.table));
                 }
             }
             Source::Query(inner) => {

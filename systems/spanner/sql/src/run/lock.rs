@@ -5,6 +5,8 @@
 //! unless it skips locked rows: see `store/skipping.rs`. So does a plain update of one row at READ
 //! COMMITTED, which saves a round trip.
 
+use std::collections::HashSet;
+
 use bytes::Bytes;
 use spanner_keys::Lock;
 use spanner_syntax::ast::{LockStrength, LockWait, Name, TableLock};
@@ -17,7 +19,8 @@ use crate::catalog::Relation;
 use crate::logical::{Conditions, LockedTable, Locking, RowLock};
 use crate::plan::{KeyValue, Plan};
 use crate::store::{
-    Access, Entry, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, row_is_locked,
+    Access, Entry, LockSpace, Locked, Mode, concurrent_update, key_lock, prefix_span, removal_lock,
+    row_is_locked,
 };
 
 /// The rows that SKIP LOCKED first tests in one call, once it has met a locked one.
@@ -286,7 +289,39 @@ impl Context {
             }
         }
         self.follow_moved_rows(table, &changed).await?;
+        if self.transaction.mode == Mode::Committed && !table.lock.is_current {
+            self.drop_other_rows(table, locking, changed, &mut kept).await?;
+        }
         Ok(kept)
+    }
+
+    /// Drops the locked rows that pass the conditions, but are not those that the statement has
+    /// found: later versions if it names a `ctid`, and new rows with the key of a removed one.
+    async fn drop_other_rows(
+        &mut self,
+        table: &LockedTable,
+        locking: &Locking,
+        changed: Vec<Bytes>,
+        rows: &mut Vec<Row>,
+    ) -> Result<()> {
+        // An update of one primary key goes on as if it had begun later. Its row may be a hot one,
+        // whose lock a further call would prolong.
+        let is_removal = table.lock.strength == LockStrength::Update;
+        let needs_same_row = !locking.is_of_select && (is_removal || table.may_move);
+        if !table.is_addressed && (changed.is_empty() || !needs_same_row) {
+            return Ok(());
+        }
+        let mut witnesses = row_keys(table, rows);
+        let mut tested = witnesses.clone();
+        if !table.is_addressed {
+            let changed = HashSet::<Bytes>::from_iter(changed);
+            tested.retain(|key| changed.contains(key));
+            witnesses.iter_mut().chain(&mut tested).for_each(|key| *key = removal_lock(key));
+        }
+        let written = Box::pin(self.transaction.written_since_snapshot(&tested)).await?;
+        let mut witnesses = witnesses.iter();
+        rows.retain(|_| witnesses.next().is_some_and(|it| !written.contains(it)));
+        Ok(())
     }
 
     /// Puts the latest version of a table's row into a wide row.

@@ -227,16 +227,15 @@ impl Context {
             }
             for (key, value, unique) in additions {
                 let buffer = &mut self.transaction.buffer;
-                if let Some((index, row)) = unique
-                    && (stored.next().flatten().is_some()
-                        || buffer.get(key, &found).is_some_and(|it| it.value.is_some()))
-                {
-                    return Err(duplicate_error(
-                        rules,
-                        &rules.indexes[*index],
-                        row,
-                        &self.environment,
-                    ));
+                if let Some((index, row)) = unique {
+                    let own_write = buffer.get(key, &found).map(|it| it.value.is_some());
+                    if stored.next().flatten().is_some() || own_write == Some(true) {
+                        let index = &rules.indexes[*index];
+                        return Err(duplicate_error(rules, index, row, &self.environment));
+                    } else if own_write.is_some() && is_row_key(key) {
+                        // This tells a statement that waits for the removed row that it is gone.
+                        buffer.write(removal_lock(key), None, false)?;
+                    }
                 }
                 buffer.write(key.clone(), Some(value.clone()), may_defer && unique.is_some())?;
             }

@@ -98,9 +98,6 @@ impl Operator {
         context: &mut Context,
         want: usize,
     ) -> Result<()> {
-        if !self.has_started {
-            context.check_addresses(scan)?;
-        }
         let state = &mut self.scan;
         let is_union = !scan.path.arms.is_empty();
         if is_union && state.cursors.is_empty() {
@@ -293,7 +290,7 @@ impl Context {
         let (first, last) = (scan.columns.start, scan.columns.end - 1);
         let used = &scan.used[first..last];
         let end = first + used.iter().rposition(|is_used| *is_used).map_or(0, |column| column + 1);
-        // Only `tableoid` makes a predicate read the key, so most rejected rows need no copy of it.
+        // Only system columns make a predicate read the key, so most rejected rows need no copy.
         let reads_key = |it: &Expr| it.contains(&mut |part| *part == Expr::Column(last));
         let tests_key = scan.used[last] && scan.predicates.iter().any(reads_key);
         let mut rows = Vec::with_capacity(page.len());

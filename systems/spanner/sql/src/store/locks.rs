@@ -2,8 +2,10 @@
 //!
 //! A foreign key locks the key that follows its parent row, so the row's other columns can still
 //! change. That key never has a value. An update of the primary key deletes it, and so tells a
-//! statement that has waited for the row that the row has moved.
+//! statement that has waited for the row that the row has moved. Likewise, a transaction that
+//! removes a row and gives its key to another deletes the key after that one.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -70,7 +72,8 @@ pub fn key_lock(row: &[u8]) -> Bytes {
 }
 
 /// Returns the key whose lock says that a transaction is removing a unique key. The lock of that
-/// key itself does not, because FOR UPDATE takes it too.
+/// key itself does not, because FOR UPDATE takes it too. It never has a value. A transaction that
+/// replaces a row by another with the same key deletes it, which leaves a version.
 pub fn removal_lock(key: &[u8]) -> Bytes {
     successor(&key_lock(key))
 }
@@ -183,6 +186,25 @@ impl Transaction {
             }
         }
         Ok(false)
+    }
+
+    /// Returns those keys that another transaction has written since the statement's snapshot. That
+    /// takes one call for each page if there are none, and halves the others.
+    pub async fn written_since_snapshot(&mut self, keys: &[Bytes]) -> Result<BTreeSet<Bytes>> {
+        let mut written = BTreeSet::new();
+        let Some(time) = self.statement_time else { return Ok(written) };
+        let mut parts = Vec::from_iter(keys.chunks(self.page_rows()));
+        while let Some(part) = parts.pop() {
+            let view = View::Unchanged(self.id.session, time);
+            let reads = part.iter().cloned().map(Read::Get).collect();
+            match (self.call_read(view, self.snapshot.known, reads).await?, part) {
+                (Ok(_), _) => {}
+                (Err(Refusal::Changed), [only]) => _ = written.insert(only.clone()),
+                (Err(Refusal::Changed), _) => parts.extend(part.chunks(part.len().div_ceil(2))),
+                (Err(refusal), _) => return Err(refusal_error(refusal)),
+            }
+        }
+        Ok(written)
     }
 
     /// Fails if the transaction has lost a lock. At the weaker levels no other read finds that out.

@@ -78,6 +78,7 @@ impl Storage {
             _ if matches!(ty, Type::Name | Type::Uuid | Type::Unknown) => "c",
             _ if matches!(ty, Type::Array(it) if Storage::of(*it).alignment == "d") => "d",
             _ if matches!(ty, Type::Interval | Type::TimeTz | Type::Record) => "d",
+            _ if ty == Type::Tid => "s",
             1 => "c",
             2 => "s",
             8 => "d",

@@ -93,7 +93,8 @@ impl Parser<'_> {
                     )
                 }
                 ("verbose", _) => options.is_verbose = is_on(&name, value)?,
-                ("costs" | "buffers" | "wal" | "settings", _) => {
+                ("costs", _) => options.omits_costs = !is_on(&name, value)?,
+                ("buffers" | "wal" | "settings", _) => {
                     if is_on(&name, value)? {
                         return Err(self.refuse(&format!("the option {name} of EXPLAIN")));
                     }
@@ -108,10 +109,7 @@ impl Parser<'_> {
         } else if options.has_summary && !options.analyzes {
             return Err(self.refuse("the option summary of EXPLAIN without analyze"));
         }
-        let mut statement = self.plannable()?;
-        if options.analyzes || options.is_verbose || options.is_json || options.markup.is_some() {
-            statement = Statement::Explained(options, statement.into());
-        }
+        let statement = Statement::Explained(options, self.plannable()?.into());
         Ok(Statement::Explain(statement.into()))
     }
 

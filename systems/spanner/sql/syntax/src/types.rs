@@ -39,7 +39,7 @@ const MAX_BITS: i64 = 83_886_080;
 /// PostgreSQL's other types.
 const MISSING: &str = "\
     anyelement box cid circle cstring gtsvector line lseg macaddr8 money path pg_lsn point polygon \
-    record refcursor tid txid_snapshot unknown xml";
+    record refcursor txid_snapshot unknown xml";
 
 /// The fields that can follow the literal of an interval.
 const INTERVAL_FIELDS: [&str; 6] = ["year", "month", "day", "hour", "minute", "second"];

@@ -58,20 +58,20 @@ fn a_row_is_looked_up_by_its_ctid_and_only_in_its_table() {
 }
 
 #[test]
-fn a_ctid_in_the_form_of_postgresql_is_refused() {
+fn a_tid_that_no_query_has_returned_is_refused() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (n int); insert into t values (1)");
     for condition in ["= '(0,1)'", "> '(10,0)'", "in ('(0,1)', '(0,2)')", "= any ('{x}')"] {
         let text = format!("delete from t where ctid {condition}");
         assert_eq!(run(&mut session, &text), "ERROR:  22P02", "{text}");
     }
-    assert_eq!(run(&mut session, "select n from t where ctid > ''"), "1");
+    assert_eq!(run(&mut session, "select n from t where ctid > '(0,0)'"), "1");
 }
 
 #[test]
 fn system_columns_yield_to_the_columns_and_variables_of_users() {
     let mut session = node(&Arc::default());
-    run(&mut session, "create table a (ctid int); insert into a values (7)");
+    run(&mut session, "do 'begin create table a (ctid int); end'; insert into a values (7)");
     run(&mut session, "create table b (n int); insert into b values (1)");
     assert_eq!(run(&mut session, "select (select ctid + n from b) from a"), "8");
     let routines = "create function f(ctid int) returns int return (select ctid + n from b); \

@@ -23,6 +23,7 @@ mod policies;
 mod reindex;
 mod roles;
 mod routines;
+mod row_versions;
 mod schema;
 mod sequences;
 mod spilling;

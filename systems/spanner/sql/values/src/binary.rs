@@ -50,6 +50,7 @@ impl Type {
                 return Ok(Inet::parse_binary(bytes, self).ok_or_else(invalid)?.into());
             }
             Type::Macaddr => Value::Bytes(rest.split_off(..6).ok_or_else(invalid)?.into()),
+            Type::Tid => return crate::tid::resolve(bytes.try_into().map_err(|_| invalid())?),
             Type::TimeTz => {
                 let time = Type::Time.parse_binary(&int(rest, 8)?.to_be_bytes(), environment)?;
                 let east = calendar::check_offset(-int(rest, 4)?)?;
@@ -200,6 +201,7 @@ impl Type {
             }
             Type::Bit | Type::Varbit => bits::write_binary(value.text(), out),
             Type::Jsonpath => out.extend([JSONB_VERSION].iter().chain(value.bytes())),
+            Type::Tid => out.extend(crate::tid::give_out(value.bytes())),
             Type::TsVector => search::vector::write_binary(value, out),
             Type::Enum(_) => self.write_text(value, environment, out),
             _ => out.extend_from_slice(value.bytes()),

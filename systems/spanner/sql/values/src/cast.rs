@@ -32,6 +32,7 @@ impl Type {
             || matches!((self, to), (Int2, Int4 | Int8) | (Int4, Int8) | (Float4, Float8))
             || matches!((self, to), (Text | Varchar | Name | Letter, Text | Varchar))
             || matches!((self, to), (Cidr, Inet) | (NodeTree, Text) | (Composite(_), Record))
+            || (self, to) == (Tid, Bytea)
             || self.is_oid() && to.is_oid()
             || self.is_bits() && to.is_bits()
     }
@@ -77,6 +78,8 @@ impl Type {
             (Jsonb, Bool | Int2 | Int4 | Int8 | Numeric | Float4 | Float8) => Explicit,
             (Int4, Bool) | (Bool, Int4) | (Bit, Int4 | Int8) | (Xid8, Xid) => Explicit,
             (Bit, Varbit) | (Varbit, Bit) => Implicit,
+            // The views and routines of release 5 have `ctid` as a `bytea`.
+            (Tid, Bytea) => Implicit,
             (Int2 | Int4 | Int8 | Oid, _) if to.is_oid() => Implicit,
             (_, Oid) if self.is_oid() => Implicit,
             (_, Int4 | Int8) if self.is_oid() => Assignment,

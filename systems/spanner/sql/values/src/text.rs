@@ -68,6 +68,7 @@ impl Type {
             Type::Jsonb => Jsonb::parse(text)?.into(),
             Type::Inet | Type::Cidr => Inet::parse(text, self)?.into(),
             Type::Macaddr => parse_macaddr(text)?.into(),
+            Type::Tid => crate::tid::resolve(crate::tid::parse(trimmed).ok_or_else(invalid)?)?,
             Type::Bit | Type::Varbit => bits::parse(text)?,
             Type::Jsonpath => JsonPath::parse(text)?.to_string().into(),
             Type::Range(scalar) => range::parse(*scalar, text, environment)?,
@@ -172,6 +173,7 @@ impl Type {
             }
             Type::Inet | Type::Cidr => Inet::of(value).output(self),
             Type::Macaddr => format_macaddr(bytes),
+            Type::Tid => crate::tid::output(bytes),
             Type::TsVector => search::vector::output(value),
             Type::TsQuery => search::query::output(value),
             Type::TimeTz => ZonedTime::of(value).to_string(),

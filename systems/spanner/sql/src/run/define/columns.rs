@@ -246,6 +246,7 @@ impl Context {
         typed: Column,
         using: Option<&ast::Expr>,
     ) -> Result<()> {
+        self.check_tids(&table.properties, std::slice::from_ref(&typed))?;
         let position = table.column(&typed.name)?;
         let old = &table.columns[position];
         let Column { type_oid, modifier, domain, collation, .. } = typed;

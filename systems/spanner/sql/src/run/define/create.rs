@@ -5,7 +5,7 @@ use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
 use crate::bind::Binder;
-use crate::catalog::{Column, Derivation, Relation, Table, TypeOid};
+use crate::catalog::{Column, Derivation, Properties, Relation, Table, TypeOid};
 use crate::logical::Field;
 use crate::run::{Context, SessionState, Spool};
 
@@ -252,9 +252,21 @@ impl SessionState {
         } else if table.columns.len() == MAX_COLUMNS {
             fail!(TOO_MANY_COLUMNS, "tables can have at most {MAX_COLUMNS} columns");
         }
+        self.check_tids(&table.properties, std::slice::from_ref(&column))?;
         // It may be a copy from another table.
         let column = Column { missing: None, ..column };
         self.edit_table(oid, |it| it.columns.push(column)).map(|_| Some(table.columns.len()))
+    }
+
+    /// Fails if a permanent table would hold a `tid`, whose text no dump could restore.
+    pub(super) fn check_tids(&self, table: &Properties, columns: &[Column]) -> Result<()> {
+        if columns.iter().any(|it| it.ty().scalar() == Type::Tid)
+            && !self.catalog().is_temporary(table)
+        {
+            return Err(Error::unsupported("a column of the type tid in a permanent table")
+                .with_hint("Use a temporary table, or store the primary key."));
+        }
+        Ok(())
     }
 
     pub(super) fn new_table(&mut self, place: &Place, columns: Vec<Column>) -> Result<u32> {
@@ -263,6 +275,7 @@ impl SessionState {
         // An interrupted restore may have left keys here. Reads of the new table also need no call.
         self.transaction.buffer.clear(&oid.to_be_bytes());
         let properties = self.new_properties(place.schema);
+        self.check_tids(&properties, &columns)?;
         let mut table =
             Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
         self.adapt_to_old_nodes(&mut table)?;

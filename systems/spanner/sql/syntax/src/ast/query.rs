@@ -274,6 +274,8 @@ pub struct ExplainOptions {
     pub has_summary: bool,
     pub is_json: bool,
     pub is_verbose: bool,
+    /// COSTS OFF.
+    pub omits_costs: bool,
     /// Its format, if that is neither text nor JSON.
     pub markup: Option<Markup>,
 }

@@ -39,7 +39,7 @@ fn statements_have_the_plans_and_reads_of_their_scripts() {
 }
 
 fn outcome(shop: &mut Shop, statement: &str) -> String {
-    let plan = shop.run(&format!("explain (verbose) {statement}"));
+    let plan = shop.run(&format!("explain (verbose, costs off) {statement}"));
     shop.map.calls.store(0, SeqCst);
     shop.map.rows.store(0, SeqCst);
     let output = shop.run(statement);

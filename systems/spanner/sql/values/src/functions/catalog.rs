@@ -119,7 +119,10 @@ pub(super) fn add(all: &mut Registry) {
     }
     add_names(all);
     add_lists(all);
-    all.add("key/row", "bytea: bytea", |a, _| Ok(a[0].clone()));
+    all.add("key/row", "bytea any: tid variadic nullable", |a, _| match a {
+        [key, columns @ ..] if !key.is_null() => Ok(crate::tid::of_row(key.bytes(), columns)),
+        _ => Ok(Value::Null),
+    });
     let no_position = |_: &[Value], _: &Environment| Err(Error::unsupported("a value of pg_lsn"));
     all.add("pg_wal_lsn_diff", "text text: numeric stable", no_position);
     all.add("pg_lsn", "text: text stable", |a, _| Ok(a[0].clone()));

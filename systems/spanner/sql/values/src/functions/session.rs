@@ -49,7 +49,7 @@ fn add_aggregates(all: &mut Registry) {
     use AggregateKind::*;
     let exact = "numeric: numeric, float8: float8, interval: interval, int8: numeric";
     let ordered = "int2 int4 int8 numeric float4 float8 text bpchar date time timestamp \
-        timestamptz interval oid xid8 timetz inet bytea citext anyenum _anyelement";
+        timestamptz interval oid xid8 timetz inet bytea tid citext anyenum _anyelement";
     let extremes: Vec<_> = ordered.split(' ').map(|ty| format!("{ty}: {ty}")).collect();
     let spread = "int2: numeric, int4: numeric, int8: numeric, numeric: numeric, float8: float8";
     let integers = "int2: int2, int4: int4, int8: int8";

@@ -89,6 +89,8 @@ pub enum Type {
     TsVector,
     /// A condition on those.
     TsQuery,
+    /// The type of `ctid`: one version of one row.
+    Tid,
 }
 
 /// A group of types that convert to each other.
@@ -158,6 +160,7 @@ static TYPES: &[Entry] = &[
     (Type::Xid8, "xid8", "xid8", 5069, 271, 8, 'U'),
     (Type::TsVector, "tsvector", "tsvector", 3614, 3643, -1, 'U'),
     (Type::TsQuery, "tsquery", "tsquery", 3615, 3645, -1, 'U'),
+    (Type::Tid, "tid", "tid", 27, 1010, 6, 'U'),
 ];
 
 /// The OID of PostgreSQL's `anyenum`.
