@@ -9,10 +9,12 @@ use crate::logical::predicates::is_volatile;
 
 impl Binder<'_> {
     /// Returns the order of an aggregate's rows, and appends its keys to the aggregate's inputs.
+    /// `written` has its arguments before their conversion.
     pub(super) fn aggregate_order(
         &mut self,
         call: &ast::Call,
         kind: AggregateKind,
+        written: &[Expr],
         inputs: &mut Vec<Expr>,
     ) -> Result<Vec<SortKey>> {
         let name = &call.name.name;
@@ -33,6 +35,9 @@ impl Binder<'_> {
             let (value, _) = self.apart(|it| it.expr(&key.expr))?;
             self.check_order(value.ty)?;
             self.check_collation(&value)?;
+            if call.is_distinct {
+                self.check_distinct_order(&value.expr, written)?;
+            }
             // PostgreSQL sorts by the text of a `citext` that an argument converts implicitly.
             let as_text = Expr::Cast(Type::Citext, Type::Text, value.expr.clone().into());
             let mut arguments = call.arguments.iter().zip(&*inputs);

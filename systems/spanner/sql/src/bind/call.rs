@@ -20,7 +20,7 @@ pub const FIRST_SET: usize = usize::MAX / 2;
 const INTERVAL_PARTS: [&str; 7] = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
 
 /// Functions with their numbers of arguments, and the type of a first argument that has none.
-/// PostgreSQL rejects these calls, but applications and views of earlier releases may have them.
+/// PostgreSQL rejects these calls, but stored texts may have them.
 const ASSUMED_TYPES: [(&str, usize, Type); 4] = [
     ("array_lower", 2, Type::Int2Vector),
     ("array_to_string", 2, Type::Array(&Type::Text)),
@@ -95,13 +95,7 @@ impl Binder<'_> {
                 return self.user_cast(&call.arguments[0], &to);
             }
         }
-        let count = arguments.len();
-        if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
-            && let Some((.., ty)) =
-                ASSUMED_TYPES.iter().find(|(own, arity, _)| *own == name && *arity == count)
-        {
-            *first = self.cast(first.clone(), (*ty, -1))?;
-        }
+        self.assume_first_type(name, &mut arguments)?;
         match (name, &mut arguments[..]) {
             ("coalesce", [_, ..]) => {
                 let (choices, common) = self.unify(arguments, "COALESCE")?;
@@ -144,6 +138,19 @@ impl Binder<'_> {
             _ => {}
         }
         self.apply(name, arguments)
+    }
+
+    /// Applies [`ASSUMED_TYPES`] to a call in a stored text.
+    fn assume_first_type(&mut self, name: &str, arguments: &mut [Typed]) -> Result<()> {
+        let count = arguments.len();
+        if let Some(first @ Typed { ty: Type::Unknown, .. }) = arguments.first_mut()
+            && !self.is_strict()
+            && let Some((.., ty)) =
+                ASSUMED_TYPES.iter().find(|(own, arity, _)| *own == name && *arity == count)
+        {
+            *first = self.cast(first.clone(), (*ty, -1))?;
+        }
+        Ok(())
     }
 
     fn null_if(&mut self, mut left: Typed, right: Typed) -> Result<Typed> {
@@ -263,13 +270,10 @@ impl Binder<'_> {
         })
     }
 
-    /// Chooses the overload for a call over several rows, and converts its arguments. The last
-    /// two results are the type of the call, and its declared type.
-    pub(super) fn overload(
-        &mut self,
-        call: &ast::Call,
-    ) -> Result<(&'static Function, Vec<Expr>, Type, Option<u32>)> {
-        let arguments = match &call.arguments[..] {
+    /// Binds the arguments of a call over several rows.
+    pub(super) fn row_arguments(&mut self, call: &ast::Call) -> Result<Vec<Typed>> {
+        self.check_star(call)?;
+        Ok(match &call.arguments[..] {
             [ast::Expr::Star(None, _)] => Vec::new(),
             // The key of WITHIN GROUP is written last.
             [key, direct @ ..] if call.is_within_group => {
@@ -278,7 +282,16 @@ impl Binder<'_> {
                 arguments
             }
             all => self.exprs(all)?,
-        };
+        })
+    }
+
+    /// Chooses the overload for such a call, and converts its arguments. The last two results are
+    /// the type of the call, and its declared type.
+    pub(super) fn overload(
+        &mut self,
+        call: &ast::Call,
+        arguments: Vec<Typed>,
+    ) -> Result<(&'static Function, Vec<Expr>, Type, Option<u32>)> {
         self.note_built_in_call(call, &arguments);
         let given = Vec::from_iter(arguments.iter().map(|it| it.ty));
         let is_matrix = matches!(given[..], [Type::Array(_)]) && self.matrix_calls.contains(call);
@@ -296,13 +309,15 @@ impl Binder<'_> {
     fn aggregate(&mut self, call: &ast::Call, kind: AggregateKind) -> Result<Typed> {
         let clause = self.level().clause.replace("an aggregate function");
         let (sets, references) = (self.level().sets.take(), self.outer_references());
-        let (function, mut inputs, result, declared) = self.overload(call)?;
+        let arguments = self.row_arguments(call)?;
+        let written = Vec::from_iter(arguments.iter().map(|it| it.expr.clone()));
+        let (function, mut inputs, result, declared) = self.overload(call, arguments)?;
         let count = inputs.len();
         if call.is_within_group {
             self.check_order(result)?;
         }
         let filter = call.filter.as_ref().map(|it| self.condition(it, "FILTER")).transpose()?;
-        let order = self.aggregate_order(call, kind, &mut inputs)?;
+        let order = self.aggregate_order(call, kind, &written, &mut inputs)?;
         // An aggregate belongs to the innermost query whose columns it reads.
         if self.outer_references() > references
             && inputs.iter().chain(&filter).all(|it| it.columns().is_empty())
@@ -311,6 +326,7 @@ impl Binder<'_> {
         } else if let Some(clause) = clause {
             fail!(GROUPING, "aggregate functions are not allowed in {clause}");
         }
+        self.check_recursive_aggregate()?;
         let aggregate = Aggregate {
             name: function.name,
             kind,

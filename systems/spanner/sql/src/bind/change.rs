@@ -127,6 +127,10 @@ impl Binder<'_> {
         };
         let mut items = vec![self.read_destination(to, alias, Some(RowLock::waiting(strength)))?];
         items.extend(self.tables(from)?);
+        if self.is_strict() && self.reads_destination(to) {
+            let name = &alias.name;
+            fail!(COLUMN_REFERENCE, "invalid reference to FROM-clause entry for table \"{name}\"");
+        }
         let predicates = [to.predicates.clone(), self.filter(filter, "WHERE")?].concat();
         let (action, fields) = self.update_or_delete((to, rules), change)?;
         // The conditions of views and policies do not mark the columns that they read.

@@ -47,7 +47,7 @@ impl Binder<'_> {
         } else if own == Derivation::None && ty != Type::Unknown && ty.scalar() == Type::Name {
             own = Derivation::OfName;
         }
-        // PostgreSQL rejects two explicit collations. Earlier releases take the default for both.
+        // Only a stored text has two explicit collations. The default wins there.
         let default = Derivation::Explicit(Collation::DEFAULT);
         let has_default = self.derivation == default || own == default;
         self.derivation = if has_default { default } else { self.derivation.max(own) };
@@ -82,8 +82,7 @@ impl Binder<'_> {
     pub(super) fn collate(&mut self, inner: &ast::Expr, name: &'static str) -> Result<Typed> {
         let (mut value, _) = self.apart(|it| it.expr(inner))?;
         if !is_collatable(value.ty) && value.ty != Type::Unknown {
-            // PostgreSQL rejects it, but earlier releases ignore it.
-            return Ok(value);
+            return self.check_uncollatable(value.ty).map(|()| value);
         }
         self.derivation = Derivation::Explicit(name);
         if self.keeps_collate {

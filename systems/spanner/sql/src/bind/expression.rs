@@ -11,6 +11,7 @@ use super::declared::declared_array;
 use super::query::Bound;
 use super::types::{common_type, comparison, comparison_type};
 use super::{Binder, Captured};
+use crate::catalog::is_collatable;
 use crate::logical::{Field, Subquery, SubqueryKind, Typed};
 
 pub(super) use self::records::{fields_of, record};
@@ -18,6 +19,9 @@ pub(super) use self::records::{fields_of, record};
 impl Binder<'_> {
     pub fn expr(&mut self, expr: &Syntax) -> Result<Typed> {
         let (typed, collation) = self.apart(|it| it.deeper(|binder| binder.value(expr)))?;
+        if is_collatable(typed.ty) || typed.ty == Type::Unknown {
+            self.check_explicit_collation(collation)?;
+        }
         self.derive(typed.ty, collation);
         Ok(typed)
     }
@@ -179,7 +183,7 @@ impl Binder<'_> {
                 if *is_all { not(any) } else { any }
             }
             Syntax::Exists(query) => {
-                let query = self.capturing(|it| it.settled_query(query))?;
+                let query = self.expression_query(query)?;
                 self.add_subquery(query, SubqueryKind::Exists, Vec::new(), Vec::new())
             }
             _ => fail!(INTERNAL, "the expression is not a predicate"),
@@ -301,8 +305,8 @@ impl Binder<'_> {
         left.into_iter().zip(right).map(pair).collect()
     }
 
-    /// Binds the two sides of a comparison. Beside a scalar, a row of one column stands for that
-    /// column, as in earlier releases.
+    /// Binds the two sides of a comparison. In a stored text, a row of one column beside a scalar
+    /// stands for that column.
     fn operands(&mut self, left: &Syntax, right: &Syntax) -> Result<[Typed; 2]> {
         let (row, column, other) = match (only_column(left), only_column(right)) {
             (Some(column), _) => (left, column, right),
@@ -311,7 +315,9 @@ impl Binder<'_> {
         };
         let is_query = std::ptr::eq(other, right) && matches!(other, Syntax::Subquery(_));
         let other = self.operand(other)?;
-        let own = self.expr(if other.ty.is_record() && !is_query { row } else { column })?;
+        let is_typed = other.ty != Type::Unknown;
+        let is_row = !is_query && (other.ty.is_record() || is_typed && self.is_strict());
+        let own = self.expr(if is_row { row } else { column })?;
         Ok(if std::ptr::eq(row, left) { [own, other] } else { [other, own] })
     }
 
@@ -404,7 +410,7 @@ impl Binder<'_> {
 
     fn any(&mut self, how: Comparison, left: &Syntax, right: &Syntax) -> Result<Expr> {
         let query = match right {
-            Syntax::Subquery(query) => Some(self.capturing(|it| it.settled_query(query))?),
+            Syntax::Subquery(query) => Some(self.expression_query(query)?),
             _ => None,
         };
         let mut left = match left {
@@ -462,7 +468,7 @@ impl Binder<'_> {
     }
 
     fn column_query(&mut self, query: &ast::Query, kind: SubqueryKind) -> Result<Typed> {
-        let mut query = self.capturing(|it| it.settled_query(query))?;
+        let mut query = self.expression_query(query)?;
         let fields = std::mem::take(&mut query.bound.fields);
         let expr = self.add_subquery(query, kind, Vec::new(), Vec::new());
         let [Field { value, collation, .. }] = &fields[..] else {

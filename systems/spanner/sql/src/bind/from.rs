@@ -294,6 +294,7 @@ impl Binder<'_> {
                 for level in &mut self.levels[depth..innermost] {
                     level.outer_slots.extend(&common.outer_slots);
                 }
+                self.level().reads_recursion |= matches!(common.query, Query::Working(_));
                 self.descend(common.height)?;
                 self.refuse_lock_of(&alias.name, "a WITH query")?;
                 return self.leaf(alias, common.fields, common.query, Vec::new());
@@ -454,9 +455,12 @@ impl Binder<'_> {
         condition: &JoinCondition,
     ) -> Result<FromItem> {
         let (first_table, first_field) = (self.level().tables.len(), self.level().fields.len());
+        let before_left = self.recursive_references();
         let left = self.deeper(|it| it.item(&pair[0]))?;
+        let before_right = self.recursive_references();
         let middle = self.level().fields.len();
         let right = self.deeper(|it| it.item(&pair[1]))?;
+        self.check_joined_recursion(kind, [before_left, before_right])?;
         let fields = &self.level().fields;
         let predicates = match condition {
             JoinCondition::On(expr) => {

@@ -1,5 +1,6 @@
 //! The built-in functions that release 4 lacked. A user may have written one of the same name,
-//! and a call that meant the user's function keeps that meaning.
+//! and a call in a routine that meant the user's function keeps that meaning. A function of an
+//! extension is no part of `pg_catalog`, so the user's wins in every text.
 
 use spanner_values::{Type, is_in_postgres};
 
@@ -19,9 +20,9 @@ pub(super) fn is_later(name: &str) -> bool {
 }
 
 /// Returns whether a routine that accepts an unqualified call hides the built-in function.
-pub(super) fn hides_built_in(name: &str, routine: &Routine, is_stored: bool) -> bool {
+pub(super) fn hides_built_in(name: &str, routine: &Routine, is_in_routine: bool) -> bool {
     let is_later_type = |oid: u32| [Type::TsVector.oid(), Type::TsQuery.oid()].contains(&oid);
-    // Release 4 has stored the schema of each routine whose name is in `pg_catalog`.
-    let would_be_qualified = is_stored && is_in_postgres(name);
-    is_later(name) && !would_be_qualified && !routine.types().any(is_later_type)
+    // A view needs no exception: it has the schema of each routine whose name is in `pg_catalog`.
+    let may_hide = is_in_routine || !is_in_postgres(name);
+    is_later(name) && may_hide && !routine.types().any(is_later_type)
 }

@@ -37,6 +37,7 @@ mod rules;
 mod select;
 mod sequence_calls;
 mod spelling;
+mod strictness;
 mod system;
 mod system_views;
 mod type_calls;
@@ -70,6 +71,7 @@ pub use parameters::SecondUse;
 pub use policy_text::{policy_condition, policy_query, show_policy, without_alias};
 pub use renaming::{with_column_names, with_renamed_column, without_old_name};
 pub use spelling::{Analysis, StoredText, show_expression, spell_view};
+pub use strictness::check_column_name;
 pub use type_calls::TypeCall;
 pub use variables::Variables;
 pub use work::{BoundStatement, text_field};
@@ -125,6 +127,8 @@ struct Level {
     /// The slots of this query and of enclosing ones that the same subquery reads.
     outer_slots: BTreeSet<usize>,
     common: Vec<CommonTable>,
+    /// Whether its FROM names a recursion within that recursion.
+    reads_recursion: bool,
     locks: Vec<ast::LockingClause>,
 }
 
@@ -224,6 +228,8 @@ pub struct Binder<'a> {
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The names of the routine whose statement is being bound.
     pub variables: Option<Variables>,
+    /// Whether a routine runs the definition that is being bound.
+    pub is_in_routine: bool,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
     /// The locking clauses of enclosing queries that apply to the next query.
@@ -280,6 +286,7 @@ impl<'a> Binder<'a> {
             is_over_table: false,
             sequence_calls: Default::default(),
             variables: None,
+            is_in_routine: false,
             recursive_names: Vec::new(),
             inherited_locks: Vec::new(),
             deepest: 0,

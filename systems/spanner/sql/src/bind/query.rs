@@ -220,6 +220,7 @@ impl Binder<'_> {
             height: 0,
         });
         let types = Vec::from_iter(first.fields.iter().map(|it| it.value.ty));
+        let modifiers = Vec::from_iter(first.fields.iter().map(|it| it.value.modifier));
         let step = self.query(&pair[1])?;
         let (pair, fields) = self.matched(SetOperator::Union, first, step)?;
         if !is_all {
@@ -228,6 +229,7 @@ impl Binder<'_> {
         let query = match self.level().common[0].references {
             0 => Query::Set { operator: SetOperator::Union, is_all, pair },
             1 if fields.iter().map(|it| it.value.ty).eq(types) => {
+                self.check_recursive_modifiers(&modifiers, &fields)?;
                 Query::Recursive { slot, is_all, pair }
             }
             1 => fail!(

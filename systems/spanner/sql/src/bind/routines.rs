@@ -217,8 +217,9 @@ impl Binder<'_> {
             return true;
         }
         let Ok(built_in) = choose(name, &types) else { return false };
+        let is_in_routine = !self.is_strict() && !self.names.scope.is_stored;
         if given.iter().any(|it| it.name.is_some() || it.is_variadic)
-            || hides_built_in(name, best.routine, self.names.scope.is_stored)
+            || hides_built_in(name, best.routine, is_in_routine)
         {
             return false;
         } else if self.names.scope.is_stored {

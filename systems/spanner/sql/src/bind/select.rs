@@ -254,11 +254,12 @@ impl Binder<'_> {
         Ok(index)
     }
 
-    /// Returns a key without COLLATE after the number or the name of an output. PostgreSQL rejects
-    /// that, but earlier releases accept it.
+    /// Returns a key without COLLATE after the number or the name of an output. Only a stored text
+    /// can have that.
     pub(super) fn released_key<'s>(&mut self, key: &'s Syntax) -> &'s Syntax {
         let Syntax::Collate(inner, _) = key else { return key };
         match &**inner {
+            _ if self.is_strict() => key,
             Syntax::Column(None, name, _)
                 if self.level().fields.iter().any(|it| it.name == *name) =>
             {

@@ -21,7 +21,8 @@ impl Binder<'_> {
         let Some(sets) = self.level().sets.take() else {
             fail!(WINDOWING, "window functions are not allowed here");
         };
-        let (function, mut inputs, result, declared) = self.overload(call)?;
+        let arguments = self.row_arguments(call)?;
+        let (function, mut inputs, result, declared) = self.overload(call, arguments)?;
         if !matches!(function.body, Body::Window | Body::Aggregate(_)) {
             fail!(
                 WRONG_OBJECT,

@@ -490,7 +490,7 @@ impl Column {
                 if spanner_values::Collation::find(name).is_some() {
                     fail!(TYPE_MISMATCH, "collations are not supported by type {ty}");
                 }
-                // PostgreSQL rejects the others too, but earlier releases ignore them.
+                // A routine may declare one of the others, which has no effect.
                 None
             }
             Some(spanner_values::Collation::DEFAULT) => None,

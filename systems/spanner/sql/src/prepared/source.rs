@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use spanner_syntax::ast::{Control, Statement};
-use spanner_syntax::{parse_among, parse_with_types};
+use spanner_syntax::{parse_among, parse_strictly};
 use spanner_values::{Result, Type};
 
 use crate::catalog::Namespace;
@@ -28,7 +28,7 @@ pub struct Source {
 pub fn parse_with_sources(text: &str) -> Result<Vec<(Statement, Option<Source>)>> {
     let mut shared = None;
     let mut all = Vec::new();
-    for (index, (statement, named)) in parse_with_types(text)?.into_iter().enumerate() {
+    for (index, (statement, named)) in parse_strictly(text)?.into_iter().enumerate() {
         let mut source = None;
         if !named.is_empty() {
             let text = Arc::clone(shared.get_or_insert_with(|| text.into()));

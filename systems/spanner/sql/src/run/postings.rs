@@ -40,9 +40,20 @@ impl SessionState {
         row_key: &[u8],
         row: &[Value],
     ) -> Result<Vec<Bytes>> {
-        // Release 4 accepts a row for which such an expression fails. No search could return it.
+        self.postings_of_version(rules, index, (row_key, row), Pass::Additions)
+    }
+
+    /// Works like [`Self::postings`] for a version that a pass adds or removes.
+    fn postings_of_version(
+        &self,
+        rules: &Rules,
+        index: &IndexRule,
+        (row_key, row): (&[u8], &[Value]),
+        pass: Pass,
+    ) -> Result<Vec<Bytes>> {
+        // Earlier releases have stored rows for which an expression fails, without its entries.
         let value_of = |expr| match pure(std::slice::from_ref(expr), row, &self.environment) {
-            Err(error) if is_data_error(&error) => Ok(Value::Null),
+            Err(error) if pass == Pass::Removals && is_data_error(&error) => Ok(Value::Null),
             values => values.map(|mut it| it.remove(0)),
         };
         let mut keys = Vec::new();
@@ -78,15 +89,16 @@ impl SessionState {
         index: &IndexRule,
         (key, row): (&Bytes, &[Value]),
         other: Version,
+        pass: Pass,
     ) -> Result<Vec<Bytes>> {
         let Some((_, other)) = other.filter(|(other_key, _)| *other_key == key) else {
-            return self.postings(rules, index, key, row);
+            return self.postings_of_version(rules, index, (key, row), pass);
         };
         if index.columns().into_iter().all(|column| row[column].is_identical(&other[column])) {
             return Ok(Vec::new());
         }
-        let shared = self.postings(rules, index, key, other)?;
-        let mut own = self.postings(rules, index, key, row)?;
+        let shared = self.postings_of_version(rules, index, (key, other), Pass::Removals)?;
+        let mut own = self.postings_of_version(rules, index, (key, row), pass)?;
         own.retain(|it| shared.binary_search(it).is_err());
         Ok(own)
     }
@@ -117,7 +129,7 @@ impl Context {
                 let Some(own) = own else { continue };
                 let value = (part == Pass::Additions).then(|| own.0.clone());
                 for index in rules.indexes.iter().filter(|it| it.is_inverted()) {
-                    let keys = self.own_postings(rules, index, own, other)?;
+                    let keys = self.own_postings(rules, index, own, other, part)?;
                     writes.extend(keys.into_iter().map(|key| (key, value.clone())));
                 }
                 if writes.len() >= self.transaction.page_rows() {

@@ -53,6 +53,9 @@ pub struct SessionState {
     pub definer: Option<u32>,
     /// The variables that a running CREATE TABLE AS can read, and their values.
     pub variables: Option<(Variables, Row)>,
+    /// Whether a routine runs the current definition, which may then have the forms that
+    /// `bind/strictness.rs` describes.
+    pub is_in_routine: bool,
 }
 
 impl SessionState {
@@ -83,6 +86,7 @@ impl SessionState {
             notices: Vec::new(),
             definer: None,
             variables: None,
+            is_in_routine: false,
             work: 0,
             resumed: 0,
         };

@@ -202,15 +202,25 @@ pub fn check_copy_source(names: &Namespace, statement: &Statement) -> Result<()>
         Some((Expr::Column(None, _, position), _)) => *position == 0,
         _ => false,
     };
-    if names_table
-        && names.system_table(name).is_none()
-        && let Ok((Relation::Table(table), _)) = names.find(name)
-        && (table.is_partitioned() || table.materialized.is_some())
-    {
-        let error = error!(WRONG_OBJECT, "cannot copy from \"{}\" by its name", name.name);
-        return Err(error.with_hint("Use COPY (SELECT ...) TO."));
+    if !names_table || names.system_table(name).is_some() {
+        return Ok(());
     }
-    Ok(())
+    match names.find(name) {
+        Ok((Relation::Table(table), _))
+            if !table.is_partitioned() && table.materialized.is_none() =>
+        {
+            let columns = select.items.iter().filter_map(|(item, _)| match item {
+                Expr::Column(_, name, _) => Some(name.clone()),
+                _ => None,
+            });
+            copied_columns(table, &Vec::from_iter(columns)).map(drop)
+        }
+        Ok(_) => {
+            let error = error!(WRONG_OBJECT, "cannot copy from \"{}\" by its name", name.name);
+            Err(error.with_hint("Use COPY (SELECT ...) TO."))
+        }
+        Err(_) => Ok(()),
+    }
 }
 
 /// Returns `COPY t TO` with a list of columns, if its table has generated ones that it must skip.

@@ -241,6 +241,9 @@ impl Parser<'_> {
     fn create_index(&mut self, is_unique: bool) -> Result<Definition> {
         let is_concurrent = self.eat("concurrently");
         let is_optional = self.eat("if not exists");
+        if is_optional && self.is_strict && self.is("on") {
+            fail!(SYNTAX, "CREATE INDEX IF NOT EXISTS needs the name of the index");
+        }
         let name = if self.is("on") { None } else { Some(self.identifier()?) };
         self.expect("on")?;
         let table = self.table_name()?;

@@ -28,15 +28,31 @@ const UNSUPPORTED: &str = "\
     temp temporary text ties trigger type unlisten unlogged user using valid validate variadic \
     window with within without";
 
-/// Parses statements that are separated by semicolons.
+/// Parses stored statements that are separated by semicolons.
 pub fn parse(text: &str) -> Result<Vec<Statement>> {
     Ok(parse_with_types(text)?.into_iter().map(|it| it.0).collect())
 }
 
-/// Parses statements. Returns with each the built-in types that it names without a schema. The
-/// parser cannot know whether a search path hides those.
+/// Parses stored statements. Returns with each the built-in types that it names without a schema.
+/// The parser cannot know whether a search path hides those.
 pub fn parse_with_types(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
     whole(text, Parser::statements)
+}
+
+/// Parses the statements of a client, as [`parse_with_types`] does. It also rejects the forms that
+/// PostgreSQL rejects, and that only a stored text may have.
+pub fn parse_strictly(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
+    whole(text, |parser| {
+        parser.is_strict = true;
+        for pair in parser.tokens.windows(2) {
+            if let [(Token::Parameter(_), first, position), (Token::Word(_), second, _)] = pair
+                && first.end == second.start
+            {
+                return Err(error!(SYNTAX, "trailing junk after parameter").at(*position));
+            }
+        }
+        parser.statements()
+    })
 }
 
 /// Parses the statement at an index of a text again, where the names of these built-in types mean
@@ -153,6 +169,8 @@ pub(crate) struct Parser<'a> {
     /// The built-in types whose names mean types of users.
     pub hidden_types: Vec<Type>,
     pub database: Option<CurrentDatabase>,
+    /// Whether the text comes from a client, and not from the catalog or a routine.
+    pub is_strict: bool,
     depth: usize,
     /// The greatest depth within the part that is being parsed.
     deepest: usize,
@@ -175,6 +193,7 @@ impl<'a> Parser<'a> {
             bare_places: BTreeMap::new(),
             hidden_types: Vec::new(),
             database: None,
+            is_strict: false,
             depth: 0,
             deepest: 0,
         }

@@ -114,6 +114,7 @@ impl Parser<'_> {
             user_type,
             is_generated: false,
         };
+        let mut is_nullable = false;
         loop {
             let name = self.after("constraint", Self::identifier)?;
             if (self.is("default") || self.is("generated"))
@@ -134,7 +135,15 @@ impl Parser<'_> {
                 column.is_not_null = true;
             } else if self.is("collate") {
                 column.collation = Some(self.collation()?.into());
-            } else if !self.eat("null") {
+            } else if self.eat("null") {
+                is_nullable = true;
+            } else if self.is_strict
+                && is_nullable
+                && (column.is_not_null || column.sequence.is_some())
+            {
+                let name = column.name;
+                fail!(SYNTAX, "conflicting NULL/NOT NULL declarations for column \"{name}\"");
+            } else {
                 return Ok(column);
             }
         }

@@ -23,6 +23,7 @@ const TRANSCRIPTS: &[&str] = &[
     include_str!("../corners.txt"),
     include_str!("../rejections.txt"),
     include_str!("../sessions.txt"),
+    include_str!("../strict.txt"),
     include_str!("../system.txt"),
     include_str!("../timing.txt"),
     include_str!("../values/ascii_collations.txt"),
@@ -133,7 +134,7 @@ fn a_verbose_plan_names_the_columns_that_a_scan_reads() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (a int, b int, c int)");
     assert_eq!(
-        run(&mut session, "explain verbose select c, a from t"),
+        run(&mut session, "explain (verbose, costs off) select c, a from t"),
         "Seq Scan on t\n  Columns: a, c"
     );
 }

@@ -217,6 +217,7 @@ pub mod code {
     pub const OBJECT_DEFINITION: &str = "42P17";
     pub const INDETERMINATE_TYPE: &str = "42P18";
     pub const INVALID_RECURSION: &str = "42P19";
+    pub const COLLATION_MISMATCH: &str = "42P21";
     pub const WINDOWING: &str = "42P20";
     pub const DISK_FULL: &str = "53100";
     pub const OUT_OF_MEMORY: &str = "53200";

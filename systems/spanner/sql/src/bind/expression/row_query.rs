@@ -10,7 +10,7 @@ use crate::logical::{SubqueryKind, Typed};
 impl Binder<'_> {
     /// Returns the columns of a subquery's only row. They share one plan, so they show one row.
     pub fn row_query(&mut self, query: &ast::Query, width: usize) -> Result<Vec<Typed>> {
-        let query = self.capturing(|it| it.settled_query(query))?;
+        let query = self.expression_query(query)?;
         let fields = &query.bound.fields;
         if fields.len() != width {
             fail!(SYNTAX, "number of columns does not match number of values");

@@ -71,6 +71,25 @@ impl Context {
         Ok(())
     }
 
+    /// Fails if a logged table would then refer to an unlogged one.
+    fn check_logging(&self, table: &Table, is_unlogged: bool) -> Result<()> {
+        if self.is_in_routine || table.is_unlogged == is_unlogged {
+            return Ok(());
+        }
+        let catalog = self.catalog();
+        for (child, key) in catalog.foreign_keys().filter(|(child, key)| child.oid != key.parent) {
+            let is_broken = if is_unlogged {
+                key.parent == table.oid && !child.is_unlogged
+            } else {
+                child.oid == table.oid && catalog.table(key.parent)?.is_unlogged
+            };
+            if is_broken {
+                fail!(TABLE_DEFINITION, "a logged table may reference only logged tables");
+            }
+        }
+        Ok(())
+    }
+
     /// Obeys a clause that concerns a table as a whole.
     pub(super) fn set_table_option(&mut self, oid: u32, option: &Alteration) -> Result<()> {
         let mut table = Table::clone(&*self.table(oid)?);
@@ -78,7 +97,10 @@ impl Context {
             Alteration::SetParameters(changes) => {
                 set_parameters(&mut table.options, None, changes)?
             }
-            Alteration::SetUnlogged(is_unlogged) => table.is_unlogged = *is_unlogged,
+            Alteration::SetUnlogged(is_unlogged) => {
+                self.check_logging(&table, *is_unlogged)?;
+                table.is_unlogged = *is_unlogged;
+            }
             Alteration::SetRowSecurity(is_enabled) => table.has_row_security = *is_enabled,
             Alteration::ForceRowSecurity(is_forced) => table.forces_row_security = *is_forced,
             Alteration::OnCommit(_) if !self.catalog().is_temporary(&table.properties) => {

@@ -39,12 +39,12 @@ impl Context {
                 self.set_type(table, self.typed_column(name, *ty, None)?, using.as_ref()).await
             }
             Alteration::SetCollatedType(name, ty, collation, using) => {
-                let typed = self.typed_column(name, *ty, None)?.with_collation(Some(collation))?;
+                let typed = self.collated(self.typed_column(name, *ty, None)?, Some(collation))?;
                 self.set_type(table, typed, using.as_ref()).await
             }
             Alteration::SetCollatedUserType(name, ty, collation, using) => {
                 let typed = self.typed_column(name, (Type::Unknown, -1), Some(ty))?;
-                self.set_type(table, typed.with_collation(Some(collation))?, using.as_ref()).await
+                self.set_type(table, self.collated(typed, Some(collation))?, using.as_ref()).await
             }
             Alteration::SetUserType(name, ty, using) => {
                 let typed = self.typed_column(name, (Type::Unknown, -1), Some(ty))?;
@@ -340,6 +340,7 @@ impl Context {
     }
 
     fn rename_column(&mut self, table: &Table, position: usize, name: &str) -> Result<()> {
+        self.check_column_name(name)?;
         if table.column(name).is_ok() {
             fail!(
                 DUPLICATE_COLUMN,

@@ -4,8 +4,8 @@ use spanner_syntax::ast::{self, Alteration, Constraint, Included, UserType};
 use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
-use crate::bind::Binder;
-use crate::catalog::{Column, Derivation, Properties, Relation, Table, TypeOid};
+use crate::bind::{Binder, check_column_name};
+use crate::catalog::{Column, Derivation, Properties, Relation, Table, TypeOid, is_collatable};
 use crate::logical::Field;
 use crate::run::{Context, SessionState, Spool};
 
@@ -100,6 +100,7 @@ impl Context {
         } else {
             self.bind(&mut plan)?;
         }
+        columns.iter().try_for_each(|it| self.check_column_name(&it.name))?;
         let oid = self.new_table(&place, columns)?;
         new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
         let rules = self.state.rules(&self.state.table(oid)?)?;
@@ -131,7 +132,8 @@ impl SessionState {
         is_optional: bool,
     ) -> Result<Option<usize>> {
         let typed = self.typed_column(&new.name, new.ty, new.user_type.as_ref())?;
-        let mut column = typed.with_collation(new.collation.as_deref())?;
+        self.check_column_name(&new.name)?;
+        let mut column = self.collated(typed, new.collation.as_deref())?;
         // Every dump turns this setting off. Its application expects to sort such a column.
         if column.has_language() && self.settings.get("check_function_bodies")? == "off" {
             let feature = format!("restoring column \"{}\" with its collation", new.name);
@@ -149,6 +151,18 @@ impl SessionState {
             self.add_column_sequence(oid, position, *identity, options)?;
         }
         Ok(Some(position))
+    }
+
+    pub(super) fn check_column_name(&self, name: &str) -> Result<()> {
+        if self.is_in_routine { Ok(()) } else { check_column_name(name) }
+    }
+
+    /// Gives a new column the collation that it declares.
+    pub(super) fn collated(&self, column: Column, collation: Option<&str>) -> Result<Column> {
+        if collation.is_some() && !is_collatable(column.ty()) && !self.is_in_routine {
+            fail!(TYPE_MISMATCH, "collations are not supported by type {}", column.ty());
+        }
+        column.with_collation(collation)
     }
 
     /// Returns a column that has only a name and a type.

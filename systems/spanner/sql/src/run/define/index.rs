@@ -333,7 +333,9 @@ impl Context {
             fail!(UNDEFINED_OBJECT, "index \"{index}\" does not exist on table \"{}\"", table.name);
         };
         let old = &table.indexes[place];
-        let is_plain = old.classes.is_empty() && old.keys.iter().all(|it| it.1 == 0);
+        let is_collated = !old.collations.is_empty() && !self.is_in_routine;
+        let is_plain =
+            !is_collated && old.classes.is_empty() && old.keys.iter().all(|it| it.1 == 0);
         let columns = old.columns().unwrap_or_default();
         if old.is_constraint {
             fail!(PREREQUISITE, "index \"{index}\" is already associated with a constraint");
@@ -391,6 +393,9 @@ impl Context {
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
             let class = class.map(|it| find_class(&self.namespace(), it)).transpose()?;
+            if ty.is_record() && !self.is_in_routine {
+                fail!(TABLE_DEFINITION, "a key of an index cannot have the pseudo-type record");
+            }
             index.classes.push(check_class(&self.namespace(), method, ty, class)?);
             index.is_inverted |= index.term_class(place, ty).is_some();
             let stored = match expr {

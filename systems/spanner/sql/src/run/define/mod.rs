@@ -455,6 +455,7 @@ impl SessionState {
         let mut binder = Binder::new(&names, &environment);
         binder.is_verbatim = true;
         binder.keeps_collate = true;
+        binder.is_in_routine = self.is_in_routine;
         if let Some((variables, _)) = &self.variables {
             binder.set_variables(variables.clone());
         }

@@ -26,7 +26,7 @@ impl SessionState {
     pub(super) fn create_domain(&mut self, name: &Name, column: &ast::Column) -> Result<()> {
         let schema = self.type_schema(name)?;
         let typed = self.typed_column(&column.name, column.ty, column.user_type.as_ref())?;
-        let mut base = typed.with_collation(column.collation.as_deref())?;
+        let mut base = self.collated(typed, column.collation.as_deref())?;
         if base.domain.is_some() {
             return Err(Error::unsupported("a domain over a domain"));
         } else if base.has_language() {

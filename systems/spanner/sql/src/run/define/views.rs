@@ -219,6 +219,13 @@ impl SessionState {
         if !new.columns.starts_with(&old.columns) || new.uses.iter().any(|it| it.0 == old.oid) {
             fail!(TABLE_DEFINITION, "a view must keep its columns, and cannot use itself");
         }
+        // The old query may have become invalid, and that is a reason to replace it.
+        if let (Ok(before), false) = (self.view_collations(old), self.is_in_routine) {
+            let mut pairs = before.into_iter().zip(self.view_collations(new)?);
+            if pairs.any(|(old, new)| old.ascii_name() != new.ascii_name()) {
+                fail!(TABLE_DEFINITION, "cannot change the collation of a view's column");
+            }
+        }
         // A view lists the relations that it uses at any depth, and may select `*`.
         let is_alike = new.columns == old.columns
             && new.uses.iter().map(|it| it.0).eq(old.uses.iter().map(|it| it.0));

@@ -1,19 +1,31 @@
 //! Statements that PostgreSQL rejects or that are large, and that an earlier release has accepted.
+//! Most of them keep their meaning only in a routine or a stored view.
 
 use std::sync::Arc;
 
+use spanner_sql::Session;
+
 use crate::client::{node, replay, run};
+
+/// Runs a definition as a routine does.
+fn define_in_routine(session: &mut Session, definition: &str) {
+    let outcome = run(session, &format!("do $do$ begin {definition}; end $do$"));
+    assert!(outcome.ends_with("DO"), "{definition}: {outcome}");
+}
+
+/// Returns the rows of a query that is stored as a view.
+fn query_stored(session: &mut Session, query: &str) -> String {
+    define_in_routine(session, &format!("create view stored as {query}"));
+    let rows = run(session, "table stored");
+    run(session, "drop view stored");
+    rows
+}
 
 #[test]
 fn expressions_keep_their_answers() {
     let mut session = node(&Arc::default());
     let mut wrong = Vec::new();
     for (expression, answer) in [
-        ("trunc('1.5')", "1"),
-        ("row(1) = 1, row('1') < 2, row(1) in (2, 1), row(1) = (select 1)", "t|t|t|t"),
-        ("row(2) between 1 and 3, 1 is distinct from row(1), row(1) = null", "t|f|NULL"),
-        ("array_to_string('{a,b}', '-')", "a-b"),
-        ("array_lower('3 4', 1), array_upper('3 4', 1)", "0|1"),
         ("interval '1 hour 02:00', interval '1.5 seconds 3 ms'", "03:00:00|00:00:01.503"),
         ("'x' ~ repeat('y*', 1001)", "t"),
         (r"regexp_replace(repeat('a', 4300), 'a' || repeat('()', 499), '\1', 'g')", ""),
@@ -23,7 +35,38 @@ fn expressions_keep_their_answers() {
         }
     }
     assert_eq!(wrong, [""; 0]);
-    assert_eq!(run(&mut session, "prepare p (int) as select $1a"), "PREPARE");
+}
+
+#[test]
+fn stored_views_keep_their_answers() {
+    let mut session = node(&Arc::default());
+    run(&mut session, "create table t (a int primary key); insert into t values (1), (2)");
+    let recursion =
+        |step: &str| format!("with recursive x (n) as (select 1 union all {step}) table x");
+    for (query, answer) in [
+        ("select trunc('1.5') a, array_to_string('{a,b}', '-') b", "1|a-b"),
+        ("select array_lower('3 4', 1) a, array_upper('3 4', 1) b", "0|1"),
+        ("select row(1) = 1 a, row('1') < 2 b, row(1) in (2, 1) c", "t|t|t"),
+        ("select row(2) between 1 and 3 a, 1 is distinct from row(1) b", "t|f"),
+        ("select count() a from t where ctid > ''", "2"),
+        ("select count() over () a from t", "2\n2"),
+        ("select array_agg(distinct a % 2 order by -a) a from generate_series(8, 11) a", "{1,0}"),
+        (&recursion("select n + 1 from t left join x on n = a where n < 3"), "1\n2\n3"),
+        (&recursion("select n + 1 from x full join t on n = a where n < 3"), "1\n2\n3"),
+        (&recursion("select a from t where a - 1 in (select n from x)"), "1\n2"),
+        (
+            "with recursive x (n) as (select 'a'::varchar(1) union all \
+             select (n || 'a')::varchar from x where length(n) < 2) table x",
+            "a\naa",
+        ),
+        (r#"select 1 collate "C" a, array[1] collate "C" b, '1' collate "C" + 1 c"#, "1|{1}|2"),
+        (r#"select a from t group by a collate "C" order by a collate "C" desc"#, "2\n1"),
+        (r#"select lower('É' collate "ucs_basic" || 'É' collate "default") a"#, "éé"),
+    ] {
+        assert_eq!(query_stored(&mut session, query), answer, "{query}");
+    }
+    run(&mut session, "create function f(int) returns int language sql as 'select $1a'");
+    assert_eq!(run(&mut session, "select f(7)"), "7");
 }
 
 #[test]
@@ -88,16 +131,6 @@ fn any_table_can_be_copied_with_freeze() {
 }
 
 #[test]
-fn a_view_a_sequence_and_a_generated_column_can_be_copied() {
-    let mut session = node(&Arc::default());
-    run(&mut session, "create table t (a int, g int generated always as (a * 2) stored)");
-    run(&mut session, "insert into t values (1); create view v as table t; create sequence s");
-    for source in ["v", "s", "t (g)"] {
-        assert_eq!(run(&mut session, &format!("copy {source} to stdout")), "COPY 1", "{source}");
-    }
-}
-
-#[test]
 fn records_of_other_types_can_be_grouped_and_sorted_if_that_has_one_meaning() {
     let mut session = node(&Arc::default());
     for (rows, answer) in [
@@ -144,22 +177,24 @@ fn an_index_without_a_name_obeys_if_not_exists() {
     let mut session = node(&Arc::default());
     run(&mut session, "create table t (a int, b int)");
     for column in ["a", "b", "a"] {
-        run(&mut session, &format!("create index if not exists on t ({column})"));
+        define_in_routine(&mut session, &format!("create index if not exists on t ({column})"));
     }
     assert_eq!(run(&mut session, "select count(*) from pg_indexes where tablename = 't'"), "2");
 }
 
 #[test]
-fn a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
+fn in_a_routine_a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
     let mut session = node(&Arc::default());
     run(&mut session, "create extension pg_trgm; create extension pgcrypto");
+    let caller = "returns text language sql as";
     for name in ["to_tsvector", "show_trgm", "gen_salt"] {
         let body = "returns text language sql as $$ select 'own' $$";
         let created = run(&mut session, &format!("create function {name}(text) {body}"));
         assert_eq!(created, "CREATE FUNCTION", "{name}");
-        assert_eq!(run(&mut session, &format!("select {name}('bf')")), "own", "{name}");
-        run(&mut session, &format!("create view of_{name} as select {name}('bf')"));
-        assert_eq!(run(&mut session, &format!("table of_{name}")), "own", "{name}");
+        let call = format!("select {name}('bf')");
+        run(&mut session, &format!("create function of_{name}() {caller} $$ {call} $$"));
+        assert_eq!(run(&mut session, &format!("select of_{name}()")), "own", "{name}");
+        assert_eq!(query_stored(&mut session, &call), "own", "{name}");
     }
     assert_eq!(run(&mut session, "select pg_catalog.to_tsvector('cats')"), "'cat':1");
 }
