@@ -190,6 +190,11 @@ impl Spanner {
         self.default_transaction_isolation.as_deref().unwrap_or(default)
     }
 
+    /// Returns whether the operator has named that level.
+    pub fn chooses_isolation(&self) -> bool {
+        self.default_transaction_isolation.is_some()
+    }
+
     /// Returns the limit of a client's message.
     pub fn max_message_bytes(&self) -> usize {
         let default = if self.postgres { POSTGRES_MESSAGE_BYTES } else { MESSAGE_BYTES };

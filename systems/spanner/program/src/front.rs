@@ -13,6 +13,7 @@ use replica::joiner::Inquiry;
 use spanner::{Node, Registry, StoredNode};
 use spanner_sql::{Database, Error};
 
+use crate::backup::facts::DefaultIsolation;
 use crate::backup::slices::{self, Buffers};
 use crate::flags::Spanner;
 use crate::map::Ranges;
@@ -38,6 +39,9 @@ const HEALTH_INTERVAL: Duration = Duration::from_millis(100);
 /// The time between two checks that the roles of the sessions may still log in.
 const REVOCATION_PERIOD: Duration = Duration::from_secs(1);
 
+/// The time between two comparisons of the timestamps with the time of day.
+const CLOCK_PERIOD: Duration = Duration::from_secs(1);
+
 /// The database and the sessions of a running node.
 pub struct Front {
     pub database: Database,
@@ -50,6 +54,7 @@ pub struct Front {
     buffers: Buffers,
     /// The long answers about sessions, which must not displace the steps of a backup.
     answers: Buffers,
+    isolation: DefaultIsolation,
     config: Config,
     warned_at: Mutex<Option<Instant>>,
 }
@@ -75,6 +80,7 @@ impl Front {
         let reader = database.clone();
         tokio::spawn(async move { reader.deliver_notifications().await });
         tokio::spawn(watch_roles(database.clone()));
+        tokio::spawn(watch_clock(database.clone()));
         Front {
             database,
             sessions: Sessions::new(config.me),
@@ -83,6 +89,10 @@ impl Front {
             ranges,
             buffers: Buffers::default(),
             answers: Buffers::default(),
+            isolation: DefaultIsolation {
+                level: flags.default_transaction_isolation().into(),
+                is_chosen: flags.chooses_isolation(),
+            },
             config,
             warned_at: Mutex::default(),
         }
@@ -152,7 +162,7 @@ impl Front {
         };
         let answer = match &question.bytes[..] {
             [slices::QUESTION, rest @ ..] => {
-                self.buffers.answer(rest, &*self.ranges, database).await
+                self.buffers.answer(rest, &*self.ranges, database, &self.isolation).await
             }
             [questions::QUESTION, rest @ ..] => {
                 questions::answer(rest, &self.answers, database).await
@@ -182,5 +192,14 @@ async fn watch_roles(database: Database) {
     loop {
         tokio::time::sleep(REVOCATION_PERIOD).await;
         database.end_revoked_sessions().await;
+    }
+}
+
+/// Keeps measuring the lead of the timestamps, from which `spanner.read_staleness` counts back.
+async fn watch_clock(database: Database) {
+    loop {
+        // After a failure the last result stays.
+        _ = database.measure_clock_lead().await;
+        tokio::time::sleep(CLOCK_PERIOD).await;
     }
 }

@@ -1,5 +1,7 @@
 //! A cluster as a continuous backup reads it. A position is a timestamp, and a base is an ordinary
 //! backup. The nodes keep nothing for a feed but versions, so any of them can continue it.
+//!
+//! A moment is a time of day. Timestamps can be far ahead, so each poll asks for their lead.
 
 use std::fs::File;
 use std::io::{self, Seek};
@@ -12,6 +14,7 @@ use spanner_keys::{Span, Timestamp};
 use spanner_sql::RESTORE_KEY;
 
 use super::calls::{Call, Reply};
+use super::facts::Facts;
 use super::format::FORMAT;
 use super::members::Members;
 use super::steps::unexpected;
@@ -19,6 +22,10 @@ use super::{Contents, repeat_while};
 
 /// The pause between two polls. Each commits a landmark, and renews the lease of every range.
 const INTERVAL: Duration = Duration::from_secs(2);
+
+/// The microseconds by which the time of day may go back within a series of changes. Those of such
+/// a period all get the moment before it.
+const MAX_STEP_BACK: u64 = 1_000_000;
 
 /// The feed of the cluster with some members.
 pub struct ClusterFeed(pub Members);
@@ -28,10 +35,13 @@ impl Feed for ClusterFeed {
         let Reply::Present { history, at } = self.0.call(&Call::Present.into())? else {
             return Err(unexpected().into());
         };
-        began(mark(history, at));
+        let facts = self.0.facts()?;
+        let time = facts.time_of_day(at);
+        began(Mark::new(history, at.0, Moment::from_micros(time)));
         file.rewind()?;
         let mut output = Writer::new(file, &FORMAT)?;
-        output.append(&at.0.to_le_bytes())?;
+        // A replay writes its moment here too, and keeps the facts. So those have no lead.
+        output.append(&time.to_le_bytes())?;
         let mut keys = 0;
         let mut rest = Some(Span::default());
         while let Some(span) = rest {
@@ -44,8 +54,10 @@ impl Feed for ClusterFeed {
             keys += page.rows.len();
             rest = page.rest;
         }
+        let last = vec![Facts { lead: 0, ..facts }.row()];
+        output.append(&postcard::to_vec(&last).map_err(io::Error::other)?)?;
         output.finish(&[])?;
-        Ok(Contents { at, keys }.describe())
+        Ok(Contents { time, keys }.describe())
     }
 
     fn read_changes(
@@ -60,6 +72,11 @@ impl Feed for ClusterFeed {
             Reply::Present { at, .. } => at,
             other => return Err(setback(other)),
         };
+        let facts = self.0.facts().map_err(io::Error::from)?;
+        if facts.time_of_day(at) + MAX_STEP_BACK < after.time.micros() {
+            return Err(FeedError::Gap("the clocks of the cluster have been set back".into()));
+        }
+        let moment = |at| Moment::from_micros(facts.time_of_day(at).max(after.time.micros() + 1));
         let all = Span { end: Some(RESTORE_KEY.into()), ..Span::default() };
         let mut cursors = vec![Cursor::new(all, since)];
         while !cursors.is_empty() {
@@ -74,10 +91,10 @@ impl Feed for ClusterFeed {
             };
             for change in changes {
                 let bytes = postcard::to_vec(&change.edit).map_err(io::Error::other)?;
-                take(Change::new(change.at.0, Moment::from_micros(change.at.0), bytes))?;
+                take(Change::new(change.at.0, moment(change.at), bytes))?;
             }
         }
-        Ok(mark(history, at))
+        Ok(Mark::new(history, at.0, moment(at)))
     }
 
     fn interval(&self) -> Duration {
@@ -90,8 +107,4 @@ fn setback(reply: Reply) -> FeedError {
         Reply::Gap(why) => FeedError::Gap(why),
         _ => io::Error::from(unexpected()).into(),
     }
-}
-
-fn mark(history: u64, at: Timestamp) -> Mark {
-    Mark::new(history, at.0, Moment::from_micros(at.0))
 }

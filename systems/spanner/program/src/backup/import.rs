@@ -64,7 +64,7 @@ pub fn run(
     let keys =
         loaded.inspect_err(|_| _ = members.call(&Call::AbandonImport(import.number).into()))?;
     let noun = if import.table.is_some() { "table" } else { "database" };
-    let restored = Contents { at: contents.at, keys }.describe().warn(place.warnings);
+    let restored = Contents { time: contents.time, keys }.describe().warn(place.warnings);
     Ok(restored.worded(|contents| format!("The new {noun} {} has {contents}.", import.name)))
 }
 

@@ -10,6 +10,7 @@ use commands::system::{Contact, Operator};
 use node::Address;
 
 use super::calls::{Call, Reply};
+use super::facts::Facts;
 use super::steps::Failed;
 use super::{repeat, slices};
 use crate::flags::Spanner;
@@ -34,6 +35,19 @@ impl Members {
 
     /// Returns the first reply of any endpoint.
     pub fn call(&self, call: &Arc<Call>) -> Result<Reply, Failed> {
+        let call = call.clone();
+        self.ask(move |contact| slices::call(contact, &call))
+    }
+
+    /// Returns the facts that any endpoint knows.
+    pub fn facts(&self) -> Result<Facts, Failed> {
+        self.ask(slices::facts)
+    }
+
+    fn ask<T: Send + 'static>(
+        &self,
+        question: impl Fn(&Contact) -> Result<T, Failed> + Clone + Send + 'static,
+    ) -> Result<T, Failed> {
         let (sender, results) = mpsc::channel();
         let count = self.contacts.len();
         let first = self.preferred.load(Ordering::Relaxed);
@@ -43,9 +57,9 @@ impl Members {
         while reasons.len() < count {
             if let Some(place) = untried.next() {
                 let contact = self.contacts[place].clone();
-                let call = call.clone();
+                let question = question.clone();
                 let sender = sender.clone();
-                std::thread::spawn(move || _ = sender.send((place, slices::call(&contact, &call))));
+                std::thread::spawn(move || _ = sender.send((place, question(&contact))));
             }
             let Ok((place, result)) = results.recv_timeout(HEDGE_DELAY) else { continue };
             is_final |= matches!(result, Err(Failed::ForGood(_)));

@@ -3,6 +3,7 @@
 //! A cluster creates no tables while a restore into it is incomplete.
 
 mod calls;
+pub mod facts;
 mod feed;
 pub mod format;
 mod import;
@@ -24,8 +25,9 @@ use commands::system::{Contact, LoneNode, Operator, System};
 use net::Backoff;
 use node::Address;
 use spanner_keys::{Page, Span, Timestamp};
-use spanner_sql::CATALOG_END;
+use spanner_sql::{CATALOG_END, with_default_isolation};
 
+use self::facts::Facts;
 use self::feed::ClusterFeed;
 use self::format::{FORMAT, Rows, for_each_block};
 use self::import::ImportFlags;
@@ -95,8 +97,16 @@ pub struct Restore {
 
 /// What a backup holds.
 struct Contents {
-    at: Timestamp,
+    /// Its time of day, in microseconds since 1970.
+    time: u64,
     keys: usize,
+}
+
+/// What a restore learns from a backup before it begins.
+struct Checked {
+    contents: Contents,
+    catalog: Rows,
+    facts: Facts,
 }
 
 impl Backup {
@@ -107,13 +117,15 @@ impl Backup {
                 // Nobody knows this password, so no other user of the machine can read the copy.
                 let users = format!("\"{NO_USER}\" \"{}\"\n", Verifier::new(&nonce()));
                 let node = LoneNode::start::<Spanner>(copy, &users)?;
-                let summary = save(&node.contact, output)?.describe();
+                // That node lacks the flags of the cluster, and so its isolation level.
+                let facts = Facts { isolation: None, ..facts_of(&node.contact)? };
+                let summary = save(&node.contact, &facts, output)?.describe();
                 Ok(summary.warn(node.warnings.clone()).saved_in(&self.flags.file))
             });
         }
         self.flags.save_from(&self.endpoints, &FORMAT, |endpoint, output| {
             let contact = self.operator.contact::<Spanner>(Some(endpoint.clone()))?;
-            Ok(save(&contact, output)?.describe().saved_in(&self.flags.file))
+            Ok(save(&contact, &facts_of(&contact)?, output)?.describe().saved_in(&self.flags.file))
         })
     }
 
@@ -128,8 +140,9 @@ impl Backup {
 
 impl Restore {
     pub fn run(self) -> Result<(), Failure> {
-        let describe = |(contents, _): &(Contents, Rows)| contents.describe();
-        self.flags.restore(&FORMAT, check, describe, |input, (contents, catalog)| {
+        let describe = |checked: &Checked| checked.contents.describe();
+        self.flags.restore(&FORMAT, check, describe, |input, checked| {
+            let Checked { contents, catalog, facts } = checked;
             if let Some(import) = self.part.import(catalog) {
                 fail_over(&self.endpoints, |endpoint| {
                     greet(&self.operator.contact::<Spanner>(Some(endpoint.clone()))?)
@@ -137,18 +150,21 @@ impl Restore {
                 let members = Members::new(&self.endpoints, &self.operator)?;
                 return import::run(&members, &import, input, &contents);
             }
-            fail_over(&self.endpoints, |endpoint| {
+            let warnings = fail_over(&self.endpoints, |endpoint| {
                 input.rewind()?;
-                load(&self.operator.contact::<Spanner>(Some(endpoint.clone()))?, input)
+                load(&self.operator.contact::<Spanner>(Some(endpoint.clone()))?, input, &facts)
             })?;
-            Ok(contents.describe().worded(|contents| format!("The cluster has {contents}.")))
+            Ok(contents
+                .describe()
+                .warn(warnings)
+                .worded(|contents| format!("The cluster has {contents}.")))
         })
     }
 }
 
 impl Contents {
     fn describe(&self) -> Summary {
-        let time = date(self.at);
+        let time = date(self.time);
         let text = format!("{} keys, as of {time}", self.keys);
         Summary::new(text).with("keys", self.keys).with("time", time)
     }
@@ -162,45 +178,58 @@ pub fn feed_of(arguments: &[&str]) -> Result<Box<dyn Feed>, Failure> {
     backup.map_err(|why| Failure::new(why.to_string()))?.into_feed()
 }
 
-fn save(contact: &Contact, output: &mut Output) -> io::Result<Contents> {
-    let (at, mut page) = begin(contact, &Step::Read(None, Span::default()))?;
+fn save(contact: &Contact, facts: &Facts, output: &mut Output) -> io::Result<Contents> {
+    let (at, mut page) = run(contact, &Step::Read(None, Span::default()))?;
     output.append(&at.0.to_le_bytes())?;
     let mut keys = 0;
     loop {
         output.append(&postcard::to_vec(&page.rows).map_err(io::Error::other)?)?;
         keys += page.rows.len();
-        let Some(rest) = page.rest else { return Ok(Contents { at, keys }) };
+        let Some(rest) = page.rest else { break };
         (_, page) = run(contact, &Step::Read(Some(at), rest))?;
     }
+    output.append(&postcard::to_vec(&vec![facts.row()]).map_err(io::Error::other)?)?;
+    Ok(Contents { time: facts.time_of_day(at), keys })
 }
 
-/// Returns the contents of a backup, and its catalog.
-fn check(input: &mut Input) -> io::Result<(Contents, Rows)> {
+fn check(input: &mut Input) -> io::Result<Checked> {
     let mut keys = 0;
     let mut catalog = Rows::new();
-    let at = for_each_block(input, |rows| {
+    let (at, facts) = for_each_block(input, |rows| {
         keys += rows.len();
         catalog.extend(rows.into_iter().filter(|(key, _)| key[..] < *CATALOG_END));
         Ok(())
     })?;
-    Ok((Contents { at, keys }, catalog))
+    Ok(Checked { contents: Contents { time: facts.time_of_day(at), keys }, catalog, facts })
 }
 
-fn load(contact: &Contact, input: &mut Input) -> io::Result<()> {
+/// Restores a backup with these facts. Returns the warnings.
+fn load(contact: &Contact, input: &mut Input, facts: &Facts) -> io::Result<Vec<String>> {
+    let level = facts.level_to_keep(&facts_of(contact)?);
     let number = u64::from_ne_bytes(random());
     let mut catalog = Rows::new();
-    begin(contact, &Step::Begin(number))?;
+    run(contact, &Step::Begin(number))?;
     for_each_block(input, |mut rows| {
         catalog.extend(rows.extract_if(.., |(key, _)| key[..] < *CATALOG_END));
         run(contact, &Step::Load(number, rows)).map(drop)
     })?;
-    run(contact, &Step::Publish(number, catalog)).map(drop)
+    let mut warnings = Vec::new();
+    if let Some(level) = level {
+        catalog = with_default_isolation(catalog, level)
+            .map_err(|error| io::Error::other(error.message.clone()))?;
+        warnings.push(format!(
+            "The default isolation level of the backup, {level}, is not that of this cluster. The \
+             restored databases keep it as their setting default_transaction_isolation"
+        ));
+    }
+    run(contact, &Step::Publish(number, catalog))?;
+    Ok(warnings)
 }
 
-/// Runs the first step. A wrong address fails at once.
-fn begin(contact: &Contact, step: &Step) -> io::Result<(Timestamp, Page)> {
+/// Asks a node first for its facts. A wrong address fails at once.
+fn facts_of(contact: &Contact) -> io::Result<Facts> {
     greet(contact)?;
-    run(contact, step)
+    repeat(|| slices::facts(contact))
 }
 
 /// Fails unless the address is the peer port of a node.
@@ -240,7 +269,7 @@ fn repeat_while<T>(
     }
 }
 
-fn date(at: Timestamp) -> String {
-    let date = jiff::Timestamp::from_microsecond(at.0 as i64);
-    date.map_or_else(|_| at.0.to_string(), |date| date.to_string())
+fn date(micros: u64) -> String {
+    let date = jiff::Timestamp::from_microsecond(micros as i64);
+    date.map_or_else(|_| micros.to_string(), |date| date.to_string())
 }

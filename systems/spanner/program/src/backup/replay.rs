@@ -294,7 +294,7 @@ mod tests {
                 rows.extend(block);
                 Ok(())
             });
-            assert_eq!(at.unwrap(), Timestamp(777));
+            assert_eq!(at.unwrap().0, Timestamp(777));
             assert_eq!(rows, Vec::from_iter(state.clone()));
             assert_eq!(directory.path().read_dir().unwrap().count(), 1);
         }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use spanner_sql::{Database, Map};
 
 use super::calls::{Call, Reply};
+use super::facts::{DefaultIsolation, Facts};
 use super::steps::{Failed, Outcome, Step};
 use crate::scram::random;
 
@@ -41,6 +42,8 @@ enum Question {
     Fetch(u64, usize),
     /// Like `Run`, for a call. Only a node that does not know it returns no slice.
     Call(u64),
+    /// Returns the [`Facts`] in one slice. A node of release 5 returns no slice.
+    Facts,
 }
 
 /// The buffers of a node, each with the random number that its command has chosen.
@@ -57,18 +60,31 @@ pub fn call(contact: &Contact, call: &Call) -> Result<Reply, Failed> {
     exchange(contact, call, Question::Call)
 }
 
+/// Returns the facts that a node knows.
+pub fn facts(contact: &Contact) -> Result<Facts, Failed> {
+    match send(contact, &Question::Facts)? {
+        Some(outcome) => postcard::from_bytes(&outcome).map_err(invalid)?,
+        None => Ok(Facts::default()),
+    }
+}
+
+fn send(contact: &Contact, question: &Question) -> Result<Option<Bytes>, Failed> {
+    let bytes = postcard::serialize_with_flavor(question, vec![QUESTION]);
+    let answer = contact.ask(&bytes.expect("A question has an encoding."));
+    postcard::from_bytes(&answer.map_err(Failed::ForNow)?).map_err(invalid)
+}
+
+fn invalid<E>(_: E) -> Failed {
+    Failed::ForGood("its answer is invalid. Use the same version of Synod".into())
+}
+
 fn exchange<T: DeserializeOwned>(
     contact: &Contact,
     request: &impl Serialize,
     run: fn(u64) -> Question,
 ) -> Result<T, Failed> {
-    let invalid =
-        |_| Failed::ForGood("its answer is invalid. Use the same version of Synod".into());
     let ask = |question: Question| {
-        let bytes = postcard::serialize_with_flavor(&question, vec![QUESTION]);
-        let bytes = bytes.expect("A question has an encoding.");
-        let answer = contact.ask(&bytes).map_err(Failed::ForNow)?;
-        let slice: Option<Bytes> = postcard::from_bytes(&answer).map_err(invalid)?;
+        let slice = send(contact, &question)?;
         slice.ok_or_else(|| match question {
             Question::Call(_) => Failed::ForGood(NOT_UPGRADED.into()),
             _ => no_room(),
@@ -96,7 +112,13 @@ fn no_room() -> Failed {
 
 impl Buffers {
     /// Answers a question, which is given without its first byte.
-    pub async fn answer(&self, question: &[u8], map: &dyn Map, database: &Database) -> Vec<u8> {
+    pub async fn answer(
+        &self,
+        question: &[u8],
+        map: &dyn Map,
+        database: &Database,
+        isolation: &DefaultIsolation,
+    ) -> Vec<u8> {
         let slice = async {
             match postcard::from_bytes(question).ok()? {
                 Question::Append(number, length, bytes) => {
@@ -119,6 +141,11 @@ impl Buffers {
                         None => Err(no_room()),
                     };
                     self.slice(number, postcard::to_vec(&outcome).ok()?, 0)
+                }
+                Question::Facts => {
+                    let lead = database.measure_clock_lead().await.map_err(Failed::from);
+                    let facts = lead.map(|lead| Facts { lead, isolation: Some(isolation.clone()) });
+                    postcard::to_vec(&facts).ok().map(Bytes::from)
                 }
                 Question::Fetch(number, offset) => self.slice(number, self.take(number)?, offset),
             }

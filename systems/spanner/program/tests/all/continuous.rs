@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use archive::{Change, Format, Mark, Moment, Reader};
 use bytes::Bytes;
 use commands::backup::{Feed, FeedError, Recording};
+use node::Gate;
 use synod_spanner::{feed_of, replay};
 use testkit::{Cluster, wait_for};
 
@@ -22,7 +23,7 @@ struct Repository {
     mark: Mark,
 }
 
-/// The time and the rows of a backup.
+/// The timestamp and the rows of a backup.
 type State = (Moment, Vec<(Bytes, Bytes)>);
 
 impl Repository {
@@ -63,7 +64,11 @@ impl Repository {
 
     fn replay(&self, at: Moment, path: &Path) {
         assert!(at <= self.mark.time);
-        let mut changes = self.changes.iter().filter(|it| it.time <= at).cloned().map(Ok);
+        self.replay_where(|it| it.time <= at, at, path);
+    }
+
+    fn replay_where(&self, is_wanted: impl Fn(&Change) -> bool, at: Moment, path: &Path) {
+        let mut changes = self.changes.iter().filter(|it| is_wanted(it)).cloned().map(Ok);
         replay(Recording::new(&self.base, &mut changes, at), path).unwrap();
     }
 }
@@ -80,6 +85,7 @@ fn state_of(path: &Path) -> State {
     while let Some(block) = input.next_record().unwrap() {
         rows.extend(postcard::from_bytes::<Vec<(Bytes, Bytes)>>(&block).unwrap());
     }
+    assert!(rows.pop().unwrap().0.ends_with(b"facts"));
     (Moment::from_micros(at), rows)
 }
 
@@ -145,7 +151,7 @@ fn a_replay_equals_the_ordinary_backup_of_its_moment_although_a_node_is_killed()
     assert_eq!(repository.poll(), Ok(0), "An idle cluster has no changes.");
     for (number, state) in states.iter().enumerate() {
         let path = directory.path().join(format!("replayed{number}"));
-        repository.replay(state.0, &path);
+        repository.replay_where(|it| it.position <= state.0.micros(), state.0, &path);
         assert!(state_of(&path) == *state, "The backup {number} differs.");
     }
 
@@ -210,4 +216,38 @@ fn a_cluster_that_has_returned_to_older_directories_cannot_continue_the_changes(
 fn a_directory_has_no_feed() {
     let failure = feed_of(&["unused", "--data", "directory"]).err().unwrap();
     assert!(failure.to_string().contains("not --data"));
+}
+
+#[test]
+fn a_moment_is_the_time_of_day_after_a_clock_has_been_ahead() {
+    const HOUR_IN_NANOS: i64 = 3_600_000_000_000;
+    let directory = tempfile::tempdir().unwrap();
+    let gate = directory.path().join("gate");
+    Gate::open(&gate).unwrap().move_clock(HOUR_IN_NANOS).unwrap();
+    let mut cluster = cluster(1, &[]);
+    cluster.kill_all();
+    cluster.restart_with(0, &[format!("--disk-gate={}", gate.display())]).unwrap();
+    wait_until_ready(cluster.base_port());
+    Client::new(&cluster.endpoint(0)).rows("CREATE TABLE t (v text)");
+    cluster.kill_all();
+    cluster.restart_with(0, &[]).unwrap();
+    wait_until_ready(cluster.base_port());
+
+    let mut client = Client::new(&cluster.endpoint(0));
+    let mut repository = Repository::new(&cluster);
+    assert!(repository.mark.time <= Moment::now());
+    client.rows("INSERT INTO t VALUES ('paid')");
+    client.rows("SELECT pg_sleep(0.2)");
+    let between = Moment::now();
+    client.rows("SELECT pg_sleep(0.2)");
+    client.rows("INSERT INTO t VALUES ('later')");
+    repository.poll().unwrap();
+    let (path, peer) = (directory.path().join("between"), cluster.peer_endpoint(0));
+    repository.replay(between, &path);
+    let arguments = ["restore", path.to_str().unwrap(), "--endpoints", &peer];
+    let part = ["--database=postgres", "--table=t", "--as=before"];
+    expect_output(&[&arguments[..], &part].concat(), true, &format!("as of {between}")[..25]);
+    assert_eq!(client.rows("TABLE before"), "paid");
+    client.rows("SET spanner.read_staleness = '10ms'");
+    assert_eq!(client.rows("SELECT count(*) FROM t"), "2");
 }

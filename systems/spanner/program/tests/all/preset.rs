@@ -1,5 +1,6 @@
 //! A cluster that is founded with PostgreSQL's defaults keeps them, and no other gets them.
 
+use synod_spanner::protocol::backend::VERSION;
 use testkit::{Running, free_ports};
 
 use crate::client::{Client, gauge};
@@ -93,4 +94,26 @@ fn a_serializable_cluster_refuses_the_switch() {
     let all = format!("--data={}", founder.data().display());
     let base = format!("--base-port={port}");
     expect_output(&["up", "--postgres", "--nodes=1", &base, &all], false, REFUSAL);
+}
+
+#[test]
+fn restored_databases_keep_their_default_level_unless_the_target_names_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("backup").display().to_string();
+    let source = cluster(1, &[]);
+    let mut client = Client::new(&source.endpoint(0));
+    client.rows("CREATE DATABASE own");
+    client.rows("ALTER DATABASE own SET default_transaction_isolation = 'repeatable read'");
+    expect_output(&["backup", &file, "--endpoints", &source.peer_endpoint(0)], true, "keys");
+    for (flag, printed, level) in [
+        ("--postgres", "databases keep it", "serializable"),
+        ("--default-transaction-isolation=read committed", "The cluster has", "read-committed"),
+    ] {
+        let target = cluster(1, &[flag]);
+        expect_output(&["restore", &file, "--endpoints", &target.peer_endpoint(0)], true, printed);
+        assert_eq!(Client::new(&target.endpoint(0)).rows(LEVEL), level, "{flag}");
+        let mut own = Client::open(&target.endpoint(0));
+        own.start(VERSION, &["user", "postgres", "database", "own"]).responses();
+        assert_eq!(own.rows(LEVEL), "repeatable-read", "{flag}");
+    }
 }

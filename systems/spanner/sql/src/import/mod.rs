@@ -12,6 +12,7 @@
 
 mod database;
 mod dependencies;
+mod isolation;
 mod renumbering;
 mod table;
 
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use spanner_keys::{Lock, Timestamp};
 use spanner_values::{Result, Type, error, fail};
 
+pub use self::isolation::with_default_isolation;
 use self::renumbering::Renumbering;
 use crate::catalog::{
     Catalog, CatalogLocks, Class, FIRST_DATABASE, FIRST_OID, Kind, MAX_NAME_BYTES, Namespace,

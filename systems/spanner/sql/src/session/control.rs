@@ -187,7 +187,7 @@ impl Session {
         let settings = &self.context.settings;
         settings.read_timestamp().or_else(|| {
             let staleness = settings.read_staleness()?.as_micros() as u64;
-            Some(Timestamp(self.database.map.now().0.saturating_sub(staleness)))
+            Some(Timestamp(self.database.present_timestamp().0.saturating_sub(staleness)))
         })
     }
 

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
-use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -154,6 +154,8 @@ pub struct Shared {
     snapshot: Mutex<Snapshot>,
     /// The node's time at the start of its last read of the current catalog.
     catalog_read_at: AtomicU64,
+    /// The last result of `Database::measure_clock_lead`.
+    pub(crate) clock_lead: AtomicI64,
     transactions: AtomicU64,
     /// The signals of its sessions. Some may have ended.
     signals: Mutex<Vec<Weak<Signal>>>,
@@ -178,6 +180,7 @@ impl Store {
             temporary_schemas: Mutex::default(),
             snapshot: Mutex::default(),
             catalog_read_at: AtomicU64::new(0),
+            clock_lead: AtomicI64::new(0),
             transactions: AtomicU64::new(1),
             signals: Mutex::default(),
             last_age: Mutex::default(),
