@@ -34,8 +34,6 @@ pub struct SessionState {
     pub is_read_only: bool,
     /// Whether the transaction would be read-only even if it did not read the past.
     pub chose_read_only: bool,
-    /// Whether the application has asked for SERIALIZABLE, and not merely got the node's default.
-    pub chose_serializable: bool,
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// The nodes that the running definition must respect.
@@ -55,6 +53,9 @@ pub struct SessionState {
     pub definer: Option<u32>,
     /// The variables that a running CREATE TABLE AS can read, and their values.
     pub variables: Option<(Variables, Row)>,
+    /// Whether a routine runs the current definition, which may then have the forms that
+    /// `bind/strictness.rs` describes.
+    pub is_in_routine: bool,
 }
 
 impl SessionState {
@@ -78,7 +79,6 @@ impl SessionState {
             statement_start: 0,
             is_read_only: false,
             chose_read_only: false,
-            chose_serializable: false,
             is_single: false,
             old_nodes: OldNodes::None,
             advisory: Advisory::default(),
@@ -86,6 +86,7 @@ impl SessionState {
             notices: Vec::new(),
             definer: None,
             variables: None,
+            is_in_routine: false,
             work: 0,
             resumed: 0,
         };

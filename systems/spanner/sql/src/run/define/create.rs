@@ -4,8 +4,8 @@ use spanner_syntax::ast::{self, Alteration, Constraint, Included, UserType};
 use spanner_values::{Error, Expr, Result, Type, Volatility, code, fail};
 
 use super::places::Place;
-use crate::bind::Binder;
-use crate::catalog::{Column, Derivation, Relation, Table, TypeOid};
+use crate::bind::{Binder, check_column_name};
+use crate::catalog::{Column, Derivation, Properties, Relation, Table, TypeOid, is_collatable};
 use crate::logical::Field;
 use crate::run::{Context, SessionState, Spool};
 
@@ -100,6 +100,7 @@ impl Context {
         } else {
             self.bind(&mut plan)?;
         }
+        columns.iter().try_for_each(|it| self.check_column_name(&it.name))?;
         let oid = self.new_table(&place, columns)?;
         new.parts.iter().try_for_each(|part| self.set_table_option(oid, part))?;
         let rules = self.state.rules(&self.state.table(oid)?)?;
@@ -131,7 +132,15 @@ impl SessionState {
         is_optional: bool,
     ) -> Result<Option<usize>> {
         let typed = self.typed_column(&new.name, new.ty, new.user_type.as_ref())?;
-        let mut column = typed.with_collation(new.collation.as_deref())?;
+        self.check_column_name(&new.name)?;
+        let mut column = self.collated(typed, new.collation.as_deref())?;
+        // Every dump turns this setting off. Its application expects to sort such a column.
+        if column.has_language() && self.settings.get("check_function_bodies")? == "off" {
+            let feature = format!("restoring column \"{}\" with its collation", new.name);
+            let hint = "Text sorts by code points here. If the application can accept that order, \
+                remove the COLLATE clause from the dump.";
+            return Err(Error::unsupported(feature).with_hint(hint));
+        }
         column.is_not_null = new.is_not_null || new.sequence.is_some();
         column.is_generated = new.is_generated;
         if let (Some(expr), false) = (&new.default, new.is_generated) {
@@ -142,6 +151,18 @@ impl SessionState {
             self.add_column_sequence(oid, position, *identity, options)?;
         }
         Ok(Some(position))
+    }
+
+    pub(super) fn check_column_name(&self, name: &str) -> Result<()> {
+        if self.is_in_routine { Ok(()) } else { check_column_name(name) }
+    }
+
+    /// Gives a new column the collation that it declares.
+    pub(super) fn collated(&self, column: Column, collation: Option<&str>) -> Result<Column> {
+        if collation.is_some() && !is_collatable(column.ty()) && !self.is_in_routine {
+            fail!(TYPE_MISMATCH, "collations are not supported by type {}", column.ty());
+        }
+        column.with_collation(collation)
     }
 
     /// Returns a column that has only a name and a type.
@@ -245,9 +266,21 @@ impl SessionState {
         } else if table.columns.len() == MAX_COLUMNS {
             fail!(TOO_MANY_COLUMNS, "tables can have at most {MAX_COLUMNS} columns");
         }
+        self.check_tids(&table.properties, std::slice::from_ref(&column))?;
         // It may be a copy from another table.
         let column = Column { missing: None, ..column };
         self.edit_table(oid, |it| it.columns.push(column)).map(|_| Some(table.columns.len()))
+    }
+
+    /// Fails if a permanent table would hold a `tid`, whose text no dump could restore.
+    pub(super) fn check_tids(&self, table: &Properties, columns: &[Column]) -> Result<()> {
+        if columns.iter().any(|it| it.ty().scalar() == Type::Tid)
+            && !self.catalog().is_temporary(table)
+        {
+            return Err(Error::unsupported("a column of the type tid in a permanent table")
+                .with_hint("Use a temporary table, or store the primary key."));
+        }
+        Ok(())
     }
 
     pub(super) fn new_table(&mut self, place: &Place, columns: Vec<Column>) -> Result<u32> {
@@ -256,6 +289,7 @@ impl SessionState {
         // An interrupted restore may have left keys here. Reads of the new table also need no call.
         self.transaction.buffer.clear(&oid.to_be_bytes());
         let properties = self.new_properties(place.schema);
+        self.check_tids(&properties, &columns)?;
         let mut table =
             Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
         self.adapt_to_old_nodes(&mut table)?;

@@ -119,7 +119,10 @@ pub(super) fn add(all: &mut Registry) {
     }
     add_names(all);
     add_lists(all);
-    all.add("key/row", "bytea: bytea", |a, _| Ok(a[0].clone()));
+    all.add("key/row", "bytea any: tid variadic nullable", |a, _| match a {
+        [key, columns @ ..] if !key.is_null() => Ok(crate::tid::of_row(key.bytes(), columns)),
+        _ => Ok(Value::Null),
+    });
     let no_position = |_: &[Value], _: &Environment| Err(Error::unsupported("a value of pg_lsn"));
     all.add("pg_wal_lsn_diff", "text text: numeric stable", no_position);
     all.add("pg_lsn", "text: text stable", |a, _| Ok(a[0].clone()));
@@ -173,8 +176,8 @@ fn add_lists(all: &mut Registry) {
     all.add_records("pg_timezone_names", ": record stable", &ZONE, |_, environment| {
         let seconds = environment.transaction_start / 1_000_000 + SECONDS_BEFORE_2000;
         let now = jiff::Timestamp::from_second(seconds).unwrap_or_default();
-        let zones = jiff::tz::db().available().filter_map(|name| {
-            let zone = jiff::tz::TimeZone::get(name.as_str()).ok()?;
+        let zones = crate::calendar::ZONES.available().filter_map(|name| {
+            let zone = crate::calendar::ZONES.get(name.as_str()).ok()?;
             let facts = zone.to_offset_info(now);
             Some(vec![
                 name.as_str().into(),
