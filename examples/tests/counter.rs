@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use testkit::{Cluster, DEADLINE, Event, Running, free_ports};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-counter");
+const ACCEPT: &str = "--accept-no-fault-tolerance";
 
 fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).expect("The node listens.");
@@ -172,6 +173,9 @@ fn nodes_join_over_tls_and_the_founder_leaves() {
     assert_eq!(code, 2, "A call without TLS is refused: {text}");
     let remove = format!("members {} --remove n0 --peer-auto-tls --json", address(11));
     let (code, text) = run(folder, &remove);
+    assert!(code == 2 && text.contains(ACCEPT), "Two nodes tolerate no failure: {text}");
+    let remove = format!("{remove} {ACCEPT}");
+    let (code, text) = run(folder, &remove);
     assert_eq!(code, 0, "{text}");
     let members: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(members["members"][0]["peers"], json!([format!("https://{}", address(11))]));
@@ -195,7 +199,7 @@ fn a_removal_succeeds_only_once_the_member_may_stop() {
         assert!(Command::new("sh").args(["-c", &pause]).status().unwrap().success());
         let members = format!("members {}", cluster.peer_endpoint(contact));
         testkit::wait_for("a leader", || (run(&cluster.data(), &members).0 == 0).then_some(()));
-        let (code, text) = run(&cluster.data(), &format!("{members} --remove n2"));
+        let (code, text) = run(&cluster.data(), &format!("{members} --remove n2 {ACCEPT}"));
         assert!(code == 2 && text.contains("cannot remove"), "through n{contact}: {text}");
     };
     std::thread::scope(|scope| {
@@ -208,7 +212,7 @@ fn a_removal_succeeds_only_once_the_member_may_stop() {
 fn members_remove_themselves_and_the_last_one_serves() {
     let cluster = Cluster::new(PROGRAM, 3);
     for node in [2, 1] {
-        let remove = format!("members {} --remove n{node}", cluster.peer_endpoint(node));
+        let remove = format!("members {} --remove n{node} {ACCEPT}", cluster.peer_endpoint(node));
         let (code, text) = run(&cluster.data(), &remove);
         assert_eq!(code, 0, "{text}");
     }
@@ -274,7 +278,7 @@ fn both_members_move_at_once() {
     testkit::wait_for("the move", || {
         run(folder.path(), &members).1.contains(&listed).then_some(())
     });
-    let (code, text) = run(folder.path(), &format!("{members} --remove b --wait"));
+    let (code, text) = run(folder.path(), &format!("{members} --remove b --wait {ACCEPT}"));
     assert!(code == 0 && text.contains("n1 is removed"), "{text}");
     assert_eq!(joiner.wait_for_exit().code, Some(0));
 }

@@ -237,6 +237,8 @@ pub trait Replication: 'static {
     const PROTOCOL: Protocol;
     /// Whether a node can serve only while it knows a leader.
     const NEEDS_LEADER: bool;
+    /// Without a leader, the fewest members that serve all requests, such as a quorum of replicas.
+    const FEWEST_MEMBERS: usize = 2;
     /// Why `--force-new-cluster` does not apply, and what to do instead.
     const NO_TAKEOVER: Option<&'static str> = None;
     /// Whether its process obeys [`Config::max_voters`], so that it has the flag `--voters`.

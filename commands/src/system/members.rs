@@ -14,6 +14,7 @@ use serde_json::json;
 use super::addresses::address;
 use super::definition::{Replication, System};
 use super::operator::{Contact, Operator};
+use super::tolerance::{self, Quorum};
 use crate::failure::Failure;
 use crate::print::{print_line, print_notice};
 
@@ -50,6 +51,9 @@ pub struct Members {
     /// Return only when that member has handed its data over, and has stopped
     #[arg(long, requires = "remove")]
     wait: bool,
+    /// Remove that member although the failure of one more would then stop the cluster
+    #[arg(long, requires = "remove")]
+    accept_no_fault_tolerance: bool,
     /// Give this learner a vote
     #[arg(long, value_name = "MEMBER", conflicts_with = "remove")]
     promote: Option<String>,
@@ -64,7 +68,15 @@ impl Members {
     /// Makes the change, if there is one, and prints the members after it.
     pub fn run<S: System>(self) -> Result<(), Failure> {
         let (contact, listing) = self.first_to_answer(Operator::contact::<S>)?;
-        self.run_at(contact, listing, S::WORKER_ROLE, S::Replication::NEEDS_LEADER)
+        // The second mode of a system without a leader has one.
+        let Contact { client, url, .. } = &contact;
+        let is_second_mode =
+            || client.protocol_at(url).is_some_and(|it| it != client.engine.protocol);
+        let quorum = match S::Replication::NEEDS_LEADER || is_second_mode() {
+            true => Quorum::Majority,
+            false => Quorum::AtLeast(S::Replication::FEWEST_MEMBERS),
+        };
+        self.run_at(contact, listing, S::WORKER_ROLE, quorum)
     }
 
     fn run_at(
@@ -72,7 +84,7 @@ impl Members {
         contact: Contact,
         mut listing: Listing,
         worker_role: Option<&str>,
-        needs_leader: bool,
+        quorum: Quorum,
     ) -> Result<(), Failure> {
         let mut workers = Vec::new();
         if worker_role.is_some() {
@@ -84,10 +96,15 @@ impl Members {
         all.members.extend(workers.iter().map(|(number, it)| (*number, it.member.clone())));
         let removed = self.remove.as_ref().map(|it| find(it, &all)).transpose()?;
         let promoted = self.promote.as_ref().map(|it| find(it, &listing)).transpose()?;
+        if let Some(member) = removed
+            && !self.accept_no_fault_tolerance
+        {
+            tolerance::check_removal(&contact, &listing, member, quorum)?;
+        }
         // A change goes to one member only: without an answer, it may still take effect.
         if let Some(change) = removed.map(MemberCall::Remove).or(promoted.map(MemberCall::Promote))
         {
-            let after = self.change(&contact, &change, needs_leader)?;
+            let after = self.change(&contact, &change, quorum == Quorum::Majority)?;
             listing = match removed {
                 Some(member) if self.wait => wait_until_gone(&contact, member, &all)?,
                 _ => after,
@@ -152,13 +169,9 @@ impl Members {
         &self,
         contact: &Contact,
         call: &MemberCall,
-        needs_leader: bool,
+        has_leader: bool,
     ) -> Result<Listing, Failure> {
         let Contact { address, url, client } = contact;
-        // The second mode of a system without a leader has one.
-        let is_second_mode =
-            || client.protocol_at(url).is_some_and(|it| it != client.engine.protocol);
-        let has_leader = needs_leader || is_second_mode();
         loop {
             let result = match *call {
                 MemberCall::Remove(it) if has_leader => client.remove(url, it),

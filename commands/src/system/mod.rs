@@ -44,6 +44,7 @@ mod served_order;
 #[cfg(feature = "lab")]
 mod simulated;
 mod survey;
+mod tolerance;
 mod top;
 mod up;
 mod worker_watch;

@@ -126,7 +126,8 @@ fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
 
     let caller = Caller::new(&second);
     let last = thread::scope(|scope| {
-        members(&["--remove", "n0"]).unwrap();
+        assert!(members(&["--remove", "n0"]).unwrap_err().contains("one more node"));
+        members(&["--remove", "n0", "--accept-no-fault-tolerance"]).unwrap();
         let exit = scope.spawn(|| founder.wait_for_exit());
         let last = (1..).inspect(|it| caller.write(&values(30, *it))).find(|_| exit.is_finished());
         assert_eq!(exit.join().unwrap().code, Some(0));

@@ -93,7 +93,8 @@ fn the_certificate_of_a_worker_gives_no_other_right() {
     connect(&address).write("/file", b"bytes", CreateOptions::default()).unwrap();
     assert!(members(&format!("{contact} {of_worker}")).unwrap().contains("n32768"));
     for member in ["n1", "n32768"] {
-        let refusal = members(&format!("{contact} --remove {member} {of_worker}")).unwrap_err();
+        let removal = format!("--remove {member} --accept-no-fault-tolerance");
+        let refusal = members(&format!("{contact} {removal} {of_worker}")).unwrap_err();
         assert!(refusal.contains("it needs a credential"), "{refusal}");
     }
 

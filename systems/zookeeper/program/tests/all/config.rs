@@ -134,7 +134,8 @@ fn three_files_start_a_cluster_whose_members_have_their_names() {
     let (code, text) = run(&["members", &peers, "--remove=2"]);
     assert!(code == 2 && text.contains("n1 (server.2), n2 (server.3)"), "{text}");
     let (_, text) = eventually(|| {
-        Some(run(&["members", &peers, "--remove=server.2"])).filter(|(code, _)| *code == 0)
+        let removal = ["members", &peers, "--remove=server.2", "--accept-no-fault-tolerance"];
+        Some(run(&removal)).filter(|(code, _)| *code == 0)
     });
     assert!(text.contains("n1 is removed.") && text.contains("n2  server.3  clients"), "{text}");
 }

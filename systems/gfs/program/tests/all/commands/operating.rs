@@ -76,7 +76,7 @@ fn a_member_with_the_only_replica_is_drained_before_it_is_removed() {
     client.write("/file", b"x", CreateOptions { replication: Some(1), ..SMALL_CHUNKS }).unwrap();
     let holder = client.chunks("/file", 0..1).unwrap()[0].servers[0] as u16;
     let peer = it.cluster.peer_endpoint((holder + 1) % 3);
-    let remove = format!("members {peer} --remove n{holder}");
+    let remove = format!("members {peer} --remove n{holder} --accept-no-fault-tolerance");
     it.cluster.kill(holder);
     wait_until("refusal", || {
         let (code, text) = it.run(&remove);
@@ -97,7 +97,8 @@ fn a_member_takes_chunks_again_after_its_removal_is_refused() {
     wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);
     it.cluster.kill(2);
     wait_until("a dead server", || it.run("servers").1.contains(" down "));
-    let (code, text) = it.run(&format!("members {} --remove n1", it.cluster.peer_endpoint(0)));
+    let peer = it.cluster.peer_endpoint(0);
+    let (code, text) = it.run(&format!("members {peer} --remove n1 --accept-no-fault-tolerance"));
     assert!(code == 2 && text.contains("would lack a majority"), "{text}");
     assert_eq!(it.ok("servers").matches(" up ").count(), 2);
 }
@@ -108,7 +109,8 @@ fn the_last_member_that_takes_chunks_is_not_removed() {
     wait_until("three servers", || it.ok("servers").matches(" up ").count() == 3);
     it.ok("drain n0 --no-wait");
     it.ok("drain n1 --no-wait");
-    let (code, text) = it.run(&format!("members {} --remove n2", it.cluster.peer_endpoint(0)));
+    let peer = it.cluster.peer_endpoint(0);
+    let (code, text) = it.run(&format!("members {peer} --remove n2 --accept-no-fault-tolerance"));
     assert!(code == 2 && text.contains("all other servers are being drained"), "{text}");
     assert_eq!(it.ok("servers").matches(" up ").count(), 1);
 }
