@@ -66,13 +66,14 @@ func (o operator) changeClusters() {
 	refused("encryption", o.instances.CreateCluster(o.ctx, west), codes.Unimplemented)
 	refused("last cluster", o.instances.DeleteCluster(o.ctx, "shop", "east"), codes.FailedPrecondition)
 	west.KMSKeyName = ""
-	check(o.instances.CreateCluster(o.ctx, west))
-	refused("second cluster", o.instances.CreateCluster(o.ctx, west), codes.AlreadyExists)
-	check(o.instances.SetAutoscaling(o.ctx, "shop", "west", bt.AutoscalingConfig{MinNodes: 1, MaxNodes: 4, CPUTargetPercent: 50}))
-	expect("autoscaling", must(o.instances.GetCluster(o.ctx, "shop", "west")).AutoscalingConfig.MaxNodes, "4")
-	check(o.instances.UpdateCluster(o.ctx, "shop", "west", 5))
-	expect("no autoscaling", must(o.instances.GetCluster(o.ctx, "shop", "west")).AutoscalingConfig, "<nil>")
-	expect("clusters", o.clusters("shop"), "[east us-east1-b 3 west us-west1-a 5]")
+	refused("second cluster", o.instances.CreateCluster(o.ctx, west), codes.Unimplemented)
+	west.ClusterID = "east"
+	refused("same cluster", o.instances.CreateCluster(o.ctx, west), codes.AlreadyExists)
+	check(o.instances.SetAutoscaling(o.ctx, "shop", "east", bt.AutoscalingConfig{MinNodes: 1, MaxNodes: 4, CPUTargetPercent: 50}))
+	expect("autoscaling", must(o.instances.GetCluster(o.ctx, "shop", "east")).AutoscalingConfig.MaxNodes, "4")
+	check(o.instances.UpdateCluster(o.ctx, "shop", "east", 5))
+	expect("no autoscaling", must(o.instances.GetCluster(o.ctx, "shop", "east")).AutoscalingConfig, "<nil>")
+	expect("clusters", o.clusters("shop"), "[east us-east1-b 5]")
 	_, err := o.instances.GetCluster(o.ctx, "shop", "north")
 	refused("unknown cluster", err, codes.NotFound)
 }
@@ -81,7 +82,7 @@ func (o operator) backUp() {
 	families := map[string]bt.Family{"f": {}}
 	check(o.admin.CreateTableFromConf(o.ctx, &bt.TableConf{TableID: "orders", SplitKeys: []string{"b", "c"}, ColumnFamilies: families}))
 	view := &adminpb.GetTableRequest{Name: shop + "/tables/orders", View: adminpb.Table_REPLICATION_VIEW}
-	expect("state in a cluster", must(o.stubs.GetTable(o.ctx, view)).ClusterStates["west"].GetReplicationState(), "READY")
+	expect("state in a cluster", must(o.stubs.GetTable(o.ctx, view)).ClusterStates["east"].GetReplicationState(), "READY")
 	for _, key := range []string{"a", "b", "c"} {
 		check(o.table.Apply(o.ctx, key, set("f", "q", 1000, "old")))
 	}
@@ -94,11 +95,11 @@ func (o operator) backUp() {
 	refused("second backup", o.admin.CreateBackup(o.ctx, "orders", "east", "monday", week), codes.AlreadyExists)
 	check(o.table.Apply(o.ctx, "a", set("f", "q", 1000, "new")))
 	check(o.admin.CreateBackup(o.ctx, "orders", "east", "tuesday", week))
-	check(o.admin.CopyBackup(o.ctx, "east", "monday", "admin", "shop", "west", "copy", week))
+	check(o.admin.CopyBackup(o.ctx, "east", "monday", "admin", "shop", "east", "copy", week))
 	check(o.admin.UpdateBackup(o.ctx, "east", "monday", week.Add(time.Hour)))
 	found := must(o.admin.BackupInfo(o.ctx, "east", "monday"))
 	expect("backup", []any{found.SourceTable, found.State, found.SizeBytes > 0, found.ExpireTime.Sub(week)}, "[orders READY true 1h0m0s]")
-	expect("copy", must(o.admin.BackupInfo(o.ctx, "west", "copy")).SourceBackup, shop+"/clusters/east/backups/monday")
+	expect("copy", must(o.admin.BackupInfo(o.ctx, "east", "copy")).SourceBackup, shop+"/clusters/east/backups/monday")
 }
 
 func (o operator) list() {
@@ -110,11 +111,11 @@ func (o operator) list() {
 		}
 		names = append(names, must(backup, err).Name)
 	}
-	expect("backups", names, "[tuesday monday]")
+	expect("backups", names, "[copy tuesday monday]")
 	for filter, expected := range map[string]string{
 		"": "[copy tuesday monday]",
 		"(source_table:" + shop + "/tables/orders) AND (name:DAY)":        "[tuesday monday]",
-		`name:copy OR name:mon AND NOT name:"west"`:                       "[monday]",
+		`name:copy OR name:mon AND NOT name:"copy"`:                       "[monday]",
 		`state:READY start_time > "2020-03-28T14:50:00Z" size_bytes >= 1`: "[copy tuesday monday]",
 		"expire_time<2020-03-28T14:50:00Z":                                "[]",
 	} {
@@ -133,7 +134,7 @@ func (o operator) restore() {
 	check(o.admin.DeleteTable(o.ctx, "orders"))
 	check(o.admin.DeleteBackup(o.ctx, "east", "monday"))
 	check(o.admin.DeleteBackup(o.ctx, "east", "tuesday"))
-	check(o.admin.RestoreTable(o.ctx, "orders", "west", "copy"))
+	check(o.admin.RestoreTable(o.ctx, "orders", "east", "copy"))
 	expect("tables", must(o.admin.Tables(o.ctx)), "[of-tuesday orders]")
 	expect("monday", o.rows(bt.InfiniteRange("")), `["a" f:q@1=old "b" f:q@1=old "c" f:q@1=old]`)
 	expect("samples", must(o.table.SampleRowKeys(o.ctx)), "[b c]")
@@ -142,10 +143,8 @@ func (o operator) restore() {
 }
 
 func (o operator) deleteAll() {
-	refused("cluster with a backup", o.instances.DeleteCluster(o.ctx, "shop", "west"), codes.FailedPrecondition)
 	refused("instance with a backup", o.instances.DeleteInstance(o.ctx, "shop"), codes.FailedPrecondition)
-	check(o.admin.DeleteBackup(o.ctx, "west", "copy"))
-	check(o.instances.DeleteCluster(o.ctx, "shop", "west"))
+	check(o.admin.DeleteBackup(o.ctx, "east", "copy"))
 	check(o.admin.UpdateTableWithDeletionProtection(o.ctx, "orders", bt.Protected))
 	refused("protected table", o.instances.DeleteInstance(o.ctx, "shop"), codes.FailedPrecondition)
 	check(o.admin.UpdateTableWithDeletionProtection(o.ctx, "orders", bt.Unprotected))

@@ -18,9 +18,6 @@ use crate::wire::{Field, Reader, Writer, encode};
 /// The cluster of an instance that no client has created.
 pub const IMPLICIT_CLUSTER: &str = "synod";
 
-/// The most clusters of an instance. Google has eight regions of about three zones for one.
-const MAX_CLUSTERS: usize = 32;
-
 /// The fields of `Instance`.
 const DISPLAY_NAME: u32 = 2;
 const TYPE: u32 = 4;
@@ -92,7 +89,9 @@ pub fn create_instance(whole: Reader) -> Result<Call, Error> {
             let entry = field.message()?;
             let settings = entry.find(2)?.map(|it| read_cluster(it.message()?)).transpose()?;
             clusters.insert(text_at(entry, 1)?.into(), settings.unwrap_or_default());
-            limits::check(clusters.len(), MAX_CLUSTERS, "or more clusters")?;
+            if clusters.len() > 1 {
+                return Err(second_cluster());
+            }
         }
     }
     if clusters.is_empty() {
@@ -196,11 +195,15 @@ impl Edit {
                 instance.settings = update(&instance.settings, settings, paths)?;
             }
             Edit::CreateCluster { id, settings } => {
-                let replaced = instance.clusters.insert(id.clone(), settings.clone());
-                if replaced.is_some() && instance.state == InstanceState::Created {
-                    return Err(exists(format!("cluster {id}")));
+                if instance.state == InstanceState::Created {
+                    let is_known = instance.clusters.contains_key(id);
+                    return Err(if is_known {
+                        exists(format!("cluster {id}"))
+                    } else {
+                        second_cluster()
+                    });
                 }
-                limits::check(instance.clusters.len(), MAX_CLUSTERS, "clusters")?;
+                instance.clusters.insert(id.clone(), settings.clone());
             }
             Edit::UpdateCluster { id, settings, paths, .. } => {
                 let updated = update(&find_cluster(&instance, id)?, settings, paths)?;
@@ -407,4 +410,11 @@ fn replace(old: &Bytes, new: &Bytes, path: &[u32]) -> Result<Bytes, Error> {
         out.bytes(*number, &replace(&inner(old)?, &inner(new)?, rest)?);
     }
     Ok(out.into_fields())
+}
+
+fn second_cluster() -> Error {
+    Error::unimplemented(
+        "An instance has one cluster, because a second one would add no replica. GFS keeps the \
+         replicas of all tables.",
+    )
 }

@@ -103,6 +103,21 @@ async fn a_search_for_backups_is_obeyed_or_refused() {
 }
 
 #[tokio::test]
+async fn an_instance_gets_no_second_cluster() {
+    let raw = Raw::to(Catalog::with_backups(&[]), Options::default()).await;
+    let [c, d] = ["c", "d"].map(|id| field(4, field(1, id)));
+    let with_two = [field(1, "projects/p"), field(2, "i"), field(3, ""), c, d].concat();
+    assert_eq!(raw.call("CreateInstance", &with_two).await, Err(Code::Unimplemented));
+
+    let cluster = |id| [field(1, INSTANCE), field(2, id), field(3, "")].concat();
+    let operation = raw.call("CreateCluster", &cluster("c")).await.unwrap();
+    let name = field(1, contents(&operation[PREFIX_BYTES..], 1)[0]);
+    assert_eq!(raw.call("GetOperation", &name).await, Ok(operation));
+    assert_eq!(raw.call("CreateCluster", &cluster("c")).await, Err(Code::AlreadyExists));
+    assert_eq!(raw.call("CreateCluster", &cluster("d")).await, Err(Code::Unimplemented));
+}
+
+#[tokio::test]
 async fn every_operation_can_be_looked_up() {
     let catalog = Catalog::with_backups(&["b"]);
     catalog.tables.execute(create()).await.unwrap();
@@ -112,10 +127,9 @@ async fn every_operation_can_be_looked_up() {
     for (method, request) in [
         (
             "CreateInstance",
-            vec![field(1, "projects/p"), field(2, "i"), field(3, ""), field(4, field(1, "d"))],
+            vec![field(1, "projects/p"), field(2, "i"), field(3, ""), field(4, field(1, "c"))],
         ),
         ("PartialUpdateInstance", vec![field(1, field(1, INSTANCE)), mask(2, "labels")]),
-        ("CreateCluster", vec![field(1, INSTANCE), field(2, "c"), field(3, "")]),
         ("UpdateCluster", vec![cluster.clone()]),
         ("PartialUpdateCluster", vec![field(1, &cluster), mask(2, "serve_nodes")]),
         ("UpdateTable", vec![field(1, field(1, TABLE)), mask(2, "deletion_protection")]),
