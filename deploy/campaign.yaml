@@ -20,7 +20,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: synod
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           args: [sim, store, --runs, "1000000", --shard, auto, --keep-going, --json]
           env:
             # Kubernetes tells a pod its index, but not the number of pods. It equals completions.

@@ -63,7 +63,7 @@ spec:
                   matchLabels: {app: coda}
       containers:
         - name: coda
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -64,7 +64,7 @@ spec:
                   matchLabels: {app: gfs}
       containers:
         - name: gfs
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -63,7 +63,7 @@ spec:
                   matchLabels: {app: mapreduce}
       containers:
         - name: mapreduce
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

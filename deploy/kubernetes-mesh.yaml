@@ -33,7 +33,7 @@ spec:
       automountServiceAccountToken: false
       containers:
         - name: agent
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -18,7 +18,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
         - name: collect
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -52,7 +52,7 @@ spec:
       automountServiceAccountToken: false
       initContainers:
         - name: create
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -63,7 +63,7 @@ spec:
             - {name: token, mountPath: /etc/bigtable, readOnly: true}
       containers:
         - name: worker
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

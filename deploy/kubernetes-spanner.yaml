@@ -28,7 +28,8 @@ spec:
     - {name: clients, port: 5432}
     - {name: peers, port: 5433}
 ---
-# The peer port serves backups. Beside its token, only the nodes may reach it.
+# The peer port serves backups. Beside its token, only the nodes and the pod of
+# kubernetes-spanner-backup.yaml may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -42,6 +43,8 @@ spec:
       from:
         - podSelector:
             matchLabels: {app: spanner}
+        - podSelector:
+            matchLabels: {app: spanner-backup}
 ---
 # Only one node may be away at a time.
 apiVersion: policy/v1
@@ -79,7 +82,7 @@ spec:
                   matchLabels: {app: spanner}
       containers:
         - name: spanner
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -65,7 +65,7 @@ spec:
                   matchLabels: {app: zookeeper}
       containers:
         - name: zookeeper
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

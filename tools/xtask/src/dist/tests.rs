@@ -81,6 +81,7 @@ fn the_package_names_its_libraries_and_keeps_a_node_on_this_machine() {
     assert_is_complete(&tree.join("usr"), "/usr", "share/zsh/vendor-completions/_synod");
     let text = |file: &str| fs::read_to_string(tree.join(file)).expect(file);
     assert!(text("DEBIAN/control").contains("\nDepends: libc6 (>= "));
+    assert!(text("DEBIAN/control").contains(", ca-certificates\n"));
     assert_eq!(text("DEBIAN/conffiles"), "/etc/synod.toml\n");
     let settings = text("etc/synod.toml");
     let listeners = Vec::from_iter(settings.lines().filter(|line| line.starts_with("listen-")));

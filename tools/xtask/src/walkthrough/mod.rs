@@ -27,7 +27,7 @@ it runs docs/operations/deployment.md in one of them. It needs root.
 const PAGE: &str = "docs/operations/deployment.md";
 
 /// The packages that the page assumes or installs. The machines reach no mirror.
-const PACKAGES: &str = "systemd,dbus,ssh,curl,openssl,postgresql-client,prometheus";
+const PACKAGES: &str = "systemd,dbus,ssh,ca-certificates,curl,openssl,postgresql-client,prometheus";
 
 /// The home directory of root on `ops`, within the scratch directory.
 const HOME: &str = "ops/changes/root";
@@ -77,7 +77,7 @@ fn boot(scratch: &Path, script: &str, image: &Path) -> Result<Command> {
 }
 
 /// Returns the root directory of a minimal Debian with the packages, which commas separate. It is
-/// installed once for each name.
+/// installed again when they change.
 fn debian_image(name: &str, packages: &str) -> Result<PathBuf> {
     let system = read("/etc/os-release")?;
     let release = system.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME="));
@@ -85,7 +85,8 @@ fn debian_image(name: &str, packages: &str) -> Result<PathBuf> {
     let folder = kept_folder(&format!("{name}-{release}"))?;
     let image = folder.join("root");
     let marker = folder.join("installed");
-    if !marker.exists() {
+    if !read(&marker).is_ok_and(|installed| installed == packages) {
+        _ = fs::remove_file(&marker);
         if image.exists() {
             fs::remove_dir_all(&image)?;
         }
@@ -96,7 +97,7 @@ fn debian_image(name: &str, packages: &str) -> Result<PathBuf> {
             .args(["--variant=minbase", &format!("--include={packages}"), release])
             .arg(&image)
             .read()?;
-        write(marker, "")?;
+        write(marker, packages)?;
     }
     Ok(image)
 }
