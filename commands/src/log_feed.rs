@@ -112,18 +112,37 @@ impl LogFeed {
         (first..self.endpoints.len()).chain(0..first)
     }
 
+    /// Returns the result of the first endpoint at which some work succeeds.
+    fn at_any<T>(&self, mut work: impl FnMut(&str) -> io::Result<T>) -> io::Result<T> {
+        let first = self.reading.lock().unwrap_or_else(PoisonError::into_inner).endpoint;
+        let mut reasons = Vec::new();
+        for endpoint in self.in_turn(first).map(|number| &self.endpoints[number]) {
+            match work(endpoint) {
+                Ok(result) => return Ok(result),
+                Err(why) => reasons.push(format!("{endpoint}: {why}")),
+            }
+        }
+        Err(io::Error::other(reasons.join("; ")))
+    }
+
+    /// Returns the connection on which the pieces of a base follow, and its mark.
+    fn begin_base(&self, endpoint: &str) -> io::Result<(Box<dyn Link>, Mark)> {
+        let mut link = (self.connect)(endpoint, CHANGES_TIMEOUT)?;
+        let Answer::Base { name, position } = ask(&mut *link, Question::Base, BASE_TIMEOUT)? else {
+            return Err(io::Error::other("the leader has changed meanwhile. Try again"));
+        };
+        // No command of the state was sent after this time.
+        Ok((link, Mark::new(name, position, Moment::now())))
+    }
+
     fn fetch_base(
         &self,
         endpoint: &str,
         mut file: &File,
         began: &mut dyn FnMut(Mark),
     ) -> io::Result<Summary> {
-        let mut link = (self.connect)(endpoint, CHANGES_TIMEOUT)?;
-        let Answer::Base { name, position } = ask(&mut *link, Question::Base, BASE_TIMEOUT)? else {
-            return Err(io::Error::other("the leader has changed meanwhile. Try again"));
-        };
-        // No command of the state was sent after this time.
-        began(Mark::new(name, position, Moment::now()));
+        let (mut link, mark) = self.begin_base(endpoint)?;
+        began(mark);
         file.set_len(0)?;
         file.rewind()?;
         let mut base = Writer::new(file, &self.format)?;
@@ -155,16 +174,12 @@ impl LogFeed {
 }
 
 impl Feed for LogFeed {
+    fn history(&self) -> io::Result<u64> {
+        self.at_any(|endpoint| Ok(self.begin_base(endpoint)?.1.history))
+    }
+
     fn save_base(&self, file: &File, began: &mut dyn FnMut(Mark)) -> io::Result<Summary> {
-        let first = self.reading.lock().unwrap_or_else(PoisonError::into_inner).endpoint;
-        let mut reasons = Vec::new();
-        for endpoint in self.in_turn(first).map(|number| &self.endpoints[number]) {
-            match self.fetch_base(endpoint, file, began) {
-                Ok(summary) => return Ok(summary),
-                Err(why) => reasons.push(format!("{endpoint}: {why}")),
-            }
-        }
-        Err(io::Error::other(reasons.join("; ")))
+        self.at_any(|endpoint| self.fetch_base(endpoint, file, began))
     }
 
     fn read_changes(

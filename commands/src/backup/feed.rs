@@ -13,6 +13,12 @@ use super::summary::Summary;
 ///
 /// One thread saves bases while another reads changes. Neither prints anything.
 pub trait Feed: Send + Sync {
+    /// Returns the [`Mark::history`] that a base would have now. It names the cluster.
+    ///
+    /// # Errors
+    /// Fails if no endpoint answers.
+    fn history(&self) -> io::Result<u64>;
+
     /// Writes the whole state into an empty file, and names its contents: "7 keys".
     ///
     /// It passes the state's mark to `began` as early as it can, because the changes after it are

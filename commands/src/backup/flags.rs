@@ -18,6 +18,9 @@ use crate::file;
 pub struct BackupFlags {
     /// The backup to write. It is private, and gets this name only when it is whole
     pub file: PathBuf,
+    /// Replace an earlier backup with this name, which is then lost
+    #[arg(long)]
+    pub replace: bool,
     /// Print the result as JSON
     #[arg(long)]
     pub json: bool,

@@ -25,20 +25,7 @@ impl BackupFlags {
         format: &Format,
         fill: impl FnOnce(&mut Output) -> io::Result<Summary>,
     ) -> Result<(), Failure> {
-        self.publish(format, || BackupFile::create(&self.file), |it| attempt(it, format, fill))
-    }
-
-    /// Writes a file that may replace an earlier backup of this system, and prints the result.
-    ///
-    /// # Errors
-    /// Fails if another file has the name, if it cannot be written, or if `fill` fails.
-    pub fn save_or_replace(
-        &self,
-        format: &Format,
-        fill: impl FnOnce(&mut Output) -> io::Result<Summary>,
-    ) -> Result<(), Failure> {
-        let create = || BackupFile::succeed(&self.file, format.system);
-        self.publish(format, create, |backup| attempt(backup, format, fill))
+        self.publish(format, |backup| attempt(backup, format, fill))
     }
 
     /// Writes a new file from the first endpoint that delivers all records, and prints the result.
@@ -54,20 +41,27 @@ impl BackupFlags {
         let write = |backup: &BackupFile| {
             fail_over(endpoints, |endpoint| attempt(backup, format, |out| fill(endpoint, out)))
         };
-        self.publish(format, || BackupFile::create(&self.file), write)
+        self.publish(format, write)
+    }
+
+    /// Begins the file of a backup. Dropping it changes nothing.
+    ///
+    /// # Errors
+    /// Fails if it cannot be written, or would replace something without `--replace`.
+    pub fn create(&self, system: &'static str) -> io::Result<BackupFile> {
+        BackupFile::succeed(&self.file, system, self.replace)
     }
 
     fn publish(
         &self,
         format: &Format,
-        create: impl FnOnce() -> io::Result<BackupFile>,
         write: impl FnOnce(&BackupFile) -> io::Result<Summary>,
     ) -> Result<(), Failure> {
         if !self.file.exists() {
             can_write_all([Some(&*self.file)])?;
         }
         self.run(format.system, || {
-            let backup = create()?;
+            let backup = self.create(format.system)?;
             let summary = write(&backup)?;
             backup.finish()?;
             Ok(summary)
@@ -100,7 +94,8 @@ mod tests {
     fn an_endpoint_that_fails_halfway_leaves_nothing_behind() {
         let format = Format::new("queue", 1, 1 << 20);
         let directory = tempfile::tempdir().unwrap();
-        let flags = BackupFlags { file: directory.path().join("monday"), json: false };
+        let flags =
+            BackupFlags { file: directory.path().join("monday"), replace: false, json: false };
         let fill = |endpoint: &&str, output: &mut Output| {
             if *endpoint == "healthy" {
                 return output.append(b"all").map(|()| Summary::default());

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use archive::Origin;
 use serde_json::{Map, Value};
 
 use crate::failure::{Failure, UNKNOWN};
@@ -30,6 +31,11 @@ impl Summary {
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Summary {
         self.fields.insert(name.into(), value.into());
         self
+    }
+
+    /// Names the cluster of a backup, so that a repository can refuse another one.
+    pub fn with_origin(self, origin: &Origin) -> Summary {
+        self.with("origin", serde_json::json!(origin))
     }
 
     /// Adds warnings.
@@ -73,6 +79,11 @@ impl Summary {
     /// Returns the moment of the backup's state, if its system has said that.
     pub(crate) fn time(&self) -> Option<archive::Moment> {
         self.fields.get("time")?.as_str()?.parse().ok()
+    }
+
+    /// Returns the cluster of the backup, if its system has named that.
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        serde_json::from_value(self.fields.get("origin")?.clone()).ok()
     }
 
     /// Returns the fields of its JSON.

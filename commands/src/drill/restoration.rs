@@ -48,6 +48,9 @@ pub fn undo(cluster: &mut Cluster<'_>) -> Step {
     cluster.use_client(bank.records);
     cluster.found(None)?;
     cluster.shell.write(&cluster.shell.path(KEY), &"0123456789abcdef".repeat(2))?;
+    let place = cluster.shell.path(REPOSITORY).display().to_string();
+    let key = path_flag("--encryption-key-file", &cluster.shell.path(KEY));
+    cluster.shell.run(&["repository", "init", &place, &key])?;
     let admin = SocketAddr::from((Ipv4Addr::LOCALHOST, free_ports(1)));
     let mut agent = start_agent(cluster, admin)?;
     cluster.wait(|| fetch(cluster, None).map(drop))?;

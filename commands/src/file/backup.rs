@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf, absolute};
 
+use archive::sync_directory;
 use tempfile::NamedTempFile;
 
 use super::output::read_beginning;
@@ -20,15 +21,18 @@ const KEPT_MODE: u32 = 0o664;
 pub struct BackupFile {
     partial: NamedTempFile,
     target: PathBuf,
-    /// The mark of an earlier backup, if the command replaces one.
-    mark: Option<Mark>,
+    replaces: Replaces,
 }
 
-/// What tells an earlier backup from other files.
+/// The file that a backup may replace.
 #[derive(Clone, Copy)]
-enum Mark {
-    FirstBytes(&'static [u8]),
-    System(&'static str),
+enum Replaces {
+    Nothing,
+    /// An empty file, as `mktemp` makes one, or with `may_lose` an earlier backup of a system.
+    Earlier {
+        system: &'static str,
+        may_lose: bool,
+    },
 }
 
 impl BackupFile {
@@ -37,25 +41,16 @@ impl BackupFile {
     /// # Errors
     /// Fails if the name exists, or if its directory cannot be written.
     pub fn create(path: &Path) -> io::Result<BackupFile> {
-        BackupFile::begin(absolute(path)?, None)
+        BackupFile::begin(absolute(path)?, Replaces::Nothing)
     }
 
-    /// Begins a backup that may replace an empty file, or an earlier backup, which starts with
-    /// `magic`. A symbolic link stays, and its target is replaced.
+    /// Begins a backup that may replace an empty file. With `may_lose`, it may also replace a backup
+    /// of this system in any format. A symbolic link stays, and its target is replaced.
     ///
     /// # Errors
     /// Fails if anything else has the name, or if its directory cannot be written.
-    pub fn create_or_replace(path: &Path, magic: &'static [u8]) -> io::Result<BackupFile> {
-        assert!(!magic.is_empty(), "Every file would pass for a backup.");
-        BackupFile::begin(resolve(path)?, Some(Mark::FirstBytes(magic)))
-    }
-
-    /// Begins a backup that may replace an empty file, or a backup of this system in any format.
-    ///
-    /// # Errors
-    /// Fails if anything else has the name, or if its directory cannot be written.
-    pub fn succeed(path: &Path, system: &'static str) -> io::Result<BackupFile> {
-        BackupFile::begin(resolve(path)?, Some(Mark::System(system)))
+    pub fn succeed(path: &Path, system: &'static str, may_lose: bool) -> io::Result<BackupFile> {
+        BackupFile::begin(resolve(path)?, Replaces::Earlier { system, may_lose })
     }
 
     /// Returns the unfinished file, which is open for reading and writing.
@@ -68,26 +63,26 @@ impl BackupFile {
     /// # Errors
     /// Fails if the disk does, or if another file has taken the name meanwhile.
     pub fn finish(self) -> io::Result<()> {
-        let directory = File::open(parent(&self.target)?)?;
+        let directory = parent(&self.target)?;
         self.file().sync_all()?;
-        match find_earlier(&self.target, self.mark)? {
+        match find_earlier(&self.target, self.replaces)? {
             Some(earlier) => {
                 self.inherit_access(&earlier, &directory.metadata()?)?;
                 self.partial.persist(&self.target)?;
             }
             None => persist_new(self.partial, &self.target)?,
         }
-        directory.sync_all()
+        sync_directory(directory)
     }
 
-    fn begin(target: PathBuf, mark: Option<Mark>) -> io::Result<BackupFile> {
-        find_earlier(&target, mark)?;
+    fn begin(target: PathBuf, replaces: Replaces) -> io::Result<BackupFile> {
+        find_earlier(&target, replaces)?;
         // A killed command leaves this file behind, so its name must not hide it.
         let mut name = tempfile::Builder::new();
         let partial = name.prefix("backup-").suffix(".partial").tempfile_in(parent(&target)?);
         let partial = partial
             .map_err(|error| io::Error::new(error.kind(), format!("cannot be written: {error}")))?;
-        Ok(BackupFile { partial, target, mark })
+        Ok(BackupFile { partial, target, replaces })
     }
 
     /// Keeps the backup readable for the users that could read the earlier one.
@@ -106,31 +101,30 @@ impl BackupFile {
     }
 }
 
-impl Mark {
-    fn is_in(self, beginning: &[u8]) -> bool {
-        match self {
-            Mark::FirstBytes(magic) => beginning.starts_with(magic),
-            Mark::System(system) => archive::system_of(beginning) == Some(system),
-        }
-    }
-}
-
 fn resolve(path: &Path) -> io::Result<PathBuf> {
     fs::canonicalize(path).or_else(|_| absolute(path))
 }
 
 /// Returns the file that the backup replaces. Fails if anything else has the name.
-fn find_earlier(target: &Path, mark: Option<Mark>) -> io::Result<Option<Metadata>> {
+fn find_earlier(target: &Path, replaces: Replaces) -> io::Result<Option<Metadata>> {
     let found = match target.symlink_metadata() {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         found => found?,
     };
     let refuse = |why| Err(io::Error::new(ErrorKind::AlreadyExists, why));
-    let Some(mark) = mark else { return refuse("it exists already. Name a new file") };
-    if found.is_file() && (found.len() == 0 || mark.is_in(&read_beginning(target)?)) {
+    let Replaces::Earlier { system, may_lose } = replaces else {
+        return refuse("it exists already. Name a new file");
+    };
+    if found.is_file() && found.len() == 0 {
         return Ok(Some(found));
     }
-    refuse("it exists already, and is no backup of this system. Name a new file")
+    if !found.is_file() || archive::system_of(&read_beginning(target)?) != Some(system) {
+        return refuse("it exists already, and is no backup of this system. Name a new file");
+    }
+    if !may_lose {
+        return refuse("it exists already. Name a new file, or add --replace to lose that backup");
+    }
+    Ok(Some(found))
 }
 
 /// Renames a file, unless the new name exists.
@@ -154,11 +148,11 @@ mod tests {
 
     use super::*;
 
-    const MAGIC: &[u8] = b"backup ";
+    const MAGIC: &str = "synod archive 1 queue 1\n";
 
     fn begin(path: &Path, content: &str) -> io::Result<BackupFile> {
-        let backup = BackupFile::create_or_replace(path, MAGIC)?;
-        backup.file().write_all(content.as_bytes())?;
+        let backup = BackupFile::succeed(path, "queue", true)?;
+        write!(backup.file(), "{MAGIC}{content}")?;
         Ok(backup)
     }
 
@@ -171,15 +165,17 @@ mod tests {
         begin(&file, "backup 1").unwrap().finish().unwrap();
         assert_eq!(mode(), 0o600);
         assert!(BackupFile::create(&file).is_err());
+        let refusal = BackupFile::succeed(&file, "queue", false).err().unwrap();
+        assert!(refusal.to_string().contains("--replace"), "{refusal}");
 
         drop(begin(&file, "backup 2").unwrap());
-        assert_eq!(fs::read(&file).unwrap(), b"backup 1");
+        assert!(fs::read(&file).unwrap().ends_with(b"backup 1"));
         assert_eq!(directory.path().read_dir().unwrap().count(), 1);
 
         symlink(&file, &link).unwrap();
         fs::set_permissions(&file, Permissions::from_mode(0o640)).unwrap();
         begin(&link, "backup 3").unwrap().finish().unwrap();
-        assert_eq!(fs::read(&file).unwrap(), b"backup 3");
+        assert!(fs::read(&file).unwrap().ends_with(b"backup 3"));
         assert_eq!(mode(), 0o640);
     }
 

@@ -6,6 +6,7 @@ use clap::Args;
 use net::Token;
 use node::Address;
 use node::peers::{Access, LoginSecret};
+use replica::joiner::MemberCall;
 
 use super::addresses::{PEERS, loopback, peer_url};
 use super::definition::{System, engine};
@@ -68,6 +69,14 @@ impl Operator {
 }
 
 impl Contact {
+    /// Returns the number of its cluster.
+    ///
+    /// # Errors
+    /// Returns why there is no answer.
+    pub fn cluster(&self) -> Result<u64, String> {
+        Ok(self.client.call(&self.url, &MemberCall::List)?.cluster)
+    }
+
     /// Sends a question, and returns what [`Replication::answer`](super::Replication::answer) says.
     ///
     /// # Errors

@@ -18,10 +18,12 @@
 //! bucket.
 
 mod change;
+mod durable;
 mod format;
 mod frame;
 mod heading;
 mod legacy;
+mod origin;
 mod reader;
 #[cfg(feature = "repository")]
 pub mod repository;
@@ -29,8 +31,10 @@ mod source;
 mod writer;
 
 pub use change::{Change, Mark, Moment};
+pub use durable::sync_directory;
 pub use format::Format;
 pub use heading::{HEADING_BYTES, refuse_foreign, system_of};
+pub use origin::Origin;
 pub use reader::{Bookmark, Reader};
 pub use source::damaged;
 pub use writer::Writer;

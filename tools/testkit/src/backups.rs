@@ -60,6 +60,7 @@ pub fn back_up_directory(program: &str, data: &Path, backup: &Path, flags: &str)
 pub fn check_pipe_and_repository(program: &str, flags: &str, (field, count): (&str, &Value)) {
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().join("repository");
+    run(program, &place, r#""$0" repository init "$1""#, 0);
     for line in [
         format!(r#""$0" backup - {flags} | "$0" restore - --check"#),
         format!(
@@ -70,6 +71,24 @@ pub fn check_pipe_and_repository(program: &str, flags: &str, (field, count): (&s
     }
     let verified = run(program, &place, r#""$0" repository verify "$1""#, 0);
     assert_eq!(verified["backups"], 1, "{verified}");
+}
+
+/// Checks that a repository must be created, and that it takes the backups with the flags of an
+/// `other` cluster only once it is given to that one.
+pub fn check_repository_refuses(program: &str, own: &str, other: &str) {
+    let directory = tempfile::tempdir().unwrap();
+    let back_up = |flags: &str, code| {
+        let line = format!(r#""$0" backup --repository "$1" {flags}"#);
+        run(program, directory.path(), &line, code)["error"].to_string()
+    };
+    assert!(back_up(own, 2).contains("repository init"));
+    run(program, directory.path(), r#""$0" repository init "$1""#, 0);
+    back_up(own, 0);
+    back_up(own, 0);
+    assert!(back_up(other, 2).contains("belongs to the cluster"));
+    back_up(&format!("{other} --new-cluster"), 0);
+    back_up(other, 0);
+    assert!(back_up(own, 2).contains("belongs to the cluster"));
 }
 
 /// Runs a line of a shell with `--json`. `$0` is the program, and `$1` the file.

@@ -18,7 +18,9 @@ mod running;
 
 use std::time::{Duration, Instant};
 
-pub use backups::{back_up_directory, check_kept_backups, check_pipe_and_repository};
+pub use backups::{
+    back_up_directory, check_kept_backups, check_pipe_and_repository, check_repository_refuses,
+};
 pub use children::{Exit, PORTS_PER_NODE, free_ports, kill};
 pub use cluster::{Cluster, Leader};
 pub use collector::Collector;

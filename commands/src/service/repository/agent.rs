@@ -10,17 +10,17 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use archive::Moment;
-use archive::repository::{Backup, Description, Increments};
+use archive::repository::{Backup, Catalog, Description, Increments};
+use archive::{Moment, Origin};
 use net::Backoff;
 use node::request_queue::lock;
 
-use super::child::Child;
 use super::flags::SaveFlags;
 use super::list;
 use super::probes::{self, Job, Status};
 use super::scratch::Scratch;
 use super::shipping::{Shipping, UPLOAD_INTERVAL};
+use super::source::Source;
 use super::vault::Vault;
 use crate::backup::{Feed, Summary, check_interrupt};
 use crate::cluster::top::bytes;
@@ -44,13 +44,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The age at which a backup that is not good is replaced, whatever the schedule says.
 const RETAKE_INTERVAL: Duration = Duration::from_hours(1);
 
-/// The source of backups.
-pub enum Source {
-    /// The system's own `backup`.
-    Command(Child),
-    /// The feed of a continuous backup.
-    Feed(Box<dyn Feed>),
-}
+const OTHER_CLUSTER: &str = "Give each cluster its own repository. If this one has replaced that of \
+    the earlier backups, and has its data, take one backup with --new-cluster";
 
 /// The state that the threads of a backup share.
 pub struct Agent<'a> {
@@ -58,6 +53,8 @@ pub struct Agent<'a> {
     source: &'a Source,
     flags: &'a SaveFlags,
     shipping: Shipping,
+    /// The cluster of the source, as of the last check that it has passed.
+    cluster: Mutex<Option<String>>,
     status: Arc<Mutex<Status>>,
 }
 
@@ -90,7 +87,8 @@ impl Agent<'_> {
             }
         };
         lock(&status).note(Job::Open, None);
-        let agent = Agent { vault, source, flags, shipping: Shipping::default(), status };
+        let shipping = Shipping::default();
+        let agent = Agent { vault, source, flags, shipping, cluster: Mutex::default(), status };
         let result = match flags.interval() {
             Some(interval) => agent.follow_schedule(interval),
             None => agent.take().and_then(|backup| agent.accept(&backup)),
@@ -181,52 +179,76 @@ impl Agent<'_> {
     /// Returns the last backup, after taking one if that is due.
     fn take_if_due(&self, interval: Duration) -> io::Result<Backup> {
         let now = Moment::now();
-        let mut backups = self.vault.repository.catalog()?.usable;
-        if let Some(good) = backups.iter().rfind(|backup| backup.is_good()) {
-            lock(&self.status).last_backup = good.description.time;
-        }
-        backups.retain(|backup| backup.description.mark.is_some() || !self.flags.continuous);
+        let catalog = self.vault.repository.catalog()?;
+        let counts = |it: &&Backup| it.description.mark.is_some() || !self.flags.continuous;
         let is_fresh = |last: &Backup| {
             let age = now.since(last.description.time);
             age < interval && (last.is_good() || age < RETAKE_INTERVAL)
         };
-        match backups.pop() {
-            Some(last) if is_fresh(&last) && !self.needs_base() => Ok(last),
-            _ => self.take(),
+        let fresh =
+            catalog.usable.iter().rfind(counts).filter(|it| is_fresh(it) && !self.needs_base());
+        let is_owner =
+            || catalog.owner().is_none_or(|it| lock(&self.cluster).as_ref() == Some(&it));
+        // The backups of another cluster must not pass for ours. A base is checked before it
+        // begins, because its changes are uploaded from then on.
+        let must_ask = if fresh.is_some() { !is_owner() } else { self.flags.continuous };
+        if must_ask {
+            self.admit(&catalog, &self.source.identify()?)?;
         }
+        if let Some(good) = catalog.usable.iter().rfind(|backup| backup.is_good()) {
+            lock(&self.status).last_backup = good.description.time;
+        }
+        fresh.cloned().map_or_else(|| self.take(), Ok)
+    }
+
+    /// Refuses a cluster to which the repository does not belong.
+    fn admit(&self, catalog: &Catalog, origin: &Origin) -> io::Result<()> {
+        if !self.flags.new_cluster
+            && let Err(why) = catalog.check_origin(origin)
+        {
+            *lock(&self.cluster) = None;
+            self.shipping.stop_reading();
+            return Err(io::Error::other(format!("{why}. {OTHER_CLUSTER}")));
+        }
+        lock(&self.cluster).clone_from(&origin.cluster);
+        Ok(())
     }
 
     /// Takes a backup, stores it, and prints it.
     fn take(&self) -> io::Result<Backup> {
         let scratch = Scratch::new()?;
-        let mut description = Description::new(Moment::now(), String::new());
-        let summary = match self.source {
-            Source::Command(child) => {
-                description.scope = child.scope();
-                let summary = child.back_up(&scratch)?;
-                description.time = summary.time().unwrap_or(description.time);
-                summary
-            }
-            Source::Feed(feed) => {
-                feed.save_base(&File::create_new(scratch.backup())?, &mut |mark| {
-                    self.shipping.begin_base(mark);
-                    description.mark = Some(mark);
-                    description.time = mark.time;
-                })?
-            }
-        };
-        description.contents.clone_from(&summary.text);
-        description.warnings = [summary.omission.as_slice(), &summary.warnings].concat();
+        let (description, summary) =
+            self.source.save(&scratch, &|mark| self.shipping.begin_base(mark))?;
         summary.omission.iter().for_each(print_notice);
+        self.admit(&self.vault.repository.catalog()?, &description.origin)?;
+        let backup = self.store(&scratch.open()?, &description)?;
+        backup.description.mark.into_iter().for_each(|mark| self.shipping.finish_base(mark));
+        self.print(&backup, summary);
+        Ok(backup)
+    }
+
+    /// Stores a backup. If it does not fit, the backups that have expired go first.
+    fn store(&self, file: &File, description: &Description) -> io::Result<Backup> {
         let increments = match self.flags.keep {
             _ if self.flags.full => Increments::Never,
             keep => Increments::Within(keep.unwrap_or(Duration::MAX)),
         };
         let warn = |why| print_notice(format_args!("WARNING: {why}"));
-        let backup = self.vault.watched().store(&scratch.open()?, description, increments, warn)?;
-        backup.description.mark.into_iter().for_each(|mark| self.shipping.finish_base(mark));
-        self.print(&backup, summary);
-        Ok(backup)
+        let store = || self.vault.watched().store(file, description.clone(), increments, warn);
+        let mut stored = store();
+        if let Some(keep) = self.flags.keep
+            && stored.as_ref().is_err_and(is_full)
+        {
+            let count = self.vault.watched().make_room(keep, Moment::now())?;
+            print_notice(format_args!("old backups were removed to make room: {count}"));
+            stored = store();
+        }
+        stored.map_err(|why| match is_full(&why) {
+            true => io::Error::other(format!(
+                "{why}. The repository and TMPDIR need room. A shorter --keep removes old backups"
+            )),
+            false => why,
+        })
     }
 
     /// Counts a backup as good if it is, and then removes old ones.
@@ -287,6 +309,10 @@ fn stop_in_time(lifetime: Lifetime, status: &Mutex<Status>) {
     let loss = last.map(|time| format!(". It may have no moment after {time}")).unwrap_or_default();
     print_notice(format_args!("the repository or the cluster does not answer{loss}"));
     std::process::exit(UNKNOWN.into());
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
 fn is_stopping() -> bool {

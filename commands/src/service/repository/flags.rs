@@ -23,6 +23,7 @@ const EXAMPLES: &str = "\
 A repository is a directory, or s3://BUCKET/PREFIX. A bucket needs AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL. TMPDIR needs room for four backups.
 
+  synod repository init s3://backups/shop
   synod backup --repository s3://backups/shop --every 6h --keep 14d
   synod repository list s3://backups/shop
   synod repository verify s3://backups/shop
@@ -48,6 +49,10 @@ pub struct SaveFlags {
     /// After each backup, remove what no moment of this age needs, such as 14d [default: keep all]
     #[arg(long, value_name = "TIME", requires = REPOSITORY, value_parser = duration)]
     pub keep: Option<Duration>,
+    /// Give the repository to this cluster, because it has replaced that of the earlier backups.
+    /// --keep then removes those in time, and the earlier cluster is refused
+    #[arg(long, requires = REPOSITORY, conflicts_with_all = ["every", "continuous"])]
+    pub new_cluster: bool,
     /// Store each backup whole
     #[arg(long, requires = REPOSITORY)]
     pub full: bool,
@@ -84,8 +89,8 @@ pub struct FetchFlags {
 
 #[derive(Args, Clone)]
 pub struct KeyFlag {
-    /// The file with the key of the repository. A new one is encrypted if it gets a key, such as
-    /// the output of `openssl rand -hex 32`. Without that key, nobody can restore it
+    /// The file with the key of the repository. It is encrypted if `repository init` gets a key,
+    /// such as the output of `openssl rand -hex 32`. Without that key, nobody can restore it
     #[arg(long, value_name = "FILE", requires = REPOSITORY)]
     pub encryption_key_file: Option<PathBuf>,
 }
@@ -101,6 +106,14 @@ pub struct Place {
 
 #[derive(Subcommand)]
 pub enum Action {
+    /// Create a repository in an empty place. It belongs to the cluster of its first backup
+    Init {
+        #[command(flatten)]
+        place: Place,
+        /// Print the result as JSON
+        #[arg(long)]
+        json: bool,
+    },
     /// Show the backups, and the moments that can be restored
     List {
         #[command(flatten)]
@@ -167,7 +180,9 @@ pub fn add_flags(program: Command, has_changes: bool) -> Command {
         _ => command,
     });
     let repository = Action::augment_subcommands(Command::new(REPOSITORY))
-        .about("List, verify or fetch the backups in a directory or a bucket")
+        .about(
+            "Create a repository in a directory or a bucket, or list, verify or fetch its backups",
+        )
         .after_help(EXAMPLES)
         .subcommand_required(true)
         .arg_required_else_help(true);

@@ -24,6 +24,7 @@ pub fn print(vault: &Vault) -> Result<(), Failure> {
         let window = |it: &Window| json!({ "from": it.from.to_string(), "to": it.to.to_string() });
         return print_json(&json!({
             "system": vault.traits.system,
+            "cluster": catalog.owner(),
             "backups": Vec::from_iter(catalog.usable.iter().map(describe)),
             "windows": Vec::from_iter(windows.iter().map(window)),
             "age_seconds": good.map(|it| Moment::now().since(it.description.time).as_secs()),
@@ -45,6 +46,9 @@ pub fn print(vault: &Vault) -> Result<(), Failure> {
         table.push([&description.time, &kind(backup), &sizes[0], &sizes[1], &contents]);
     }
     print_line(table.to_string().trim_end());
+    if let Some(owner) = catalog.owner() {
+        print_line(format_args!("The repository belongs to the cluster {owner}."));
+    }
     for Window { from, to, .. } in windows.iter().filter(|window| window.from < window.to) {
         print_line(format_args!("Every moment from {from} to {to} can be restored."));
     }

@@ -13,6 +13,7 @@ mod probes;
 mod progress;
 mod scratch;
 mod shipping;
+mod source;
 mod vault;
 
 use std::io;
@@ -20,11 +21,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Command, FromArgMatches};
 
-use self::agent::{Agent, Source};
+use self::agent::Agent;
 use self::child::Child;
 pub use self::flags::add_flags;
 use self::flags::{Action, BACKUP, FetchFlags, Place, REPOSITORY, RESTORE, SaveFlags};
 use self::scratch::Scratch;
+use self::source::Source;
 use self::vault::{Traits, Vault};
 use crate::backup::{Feed, Replay, Summary};
 use crate::failure::Failure;
@@ -72,7 +74,9 @@ impl Host<'_> {
             return pipes::back_up(&child()?).map(Some);
         };
         let source = match (flags.continuous, self.replay) {
-            (false, _) => Source::Command(child()?),
+            (false, None) => Source::Command { child: child()?, feed: None },
+            // `--data` and a leaderless cluster have no feed.
+            (false, Some(_)) => Source::Command { child: child()?, feed: (self.feed)().ok() },
             (true, Some(_)) => Source::Feed((self.feed)()?),
             (true, None) => {
                 let why = "this system has no continuous backups. --every takes one at intervals";
@@ -81,7 +85,7 @@ impl Host<'_> {
         };
         let place = Place { location, key: flags.key.clone() };
         self.check_node_flags(&flags.node_flags)?;
-        let open = || Vault::open_or_create(&place, self.traits());
+        let open = || Vault::open(&place, self.traits());
         Agent::run(self.system, &open, &source, &flags).map(Some)
     }
 
@@ -97,11 +101,15 @@ impl Host<'_> {
         };
         let mut child = child()?;
         child.demand_exact_state(command);
-        let vault = Vault::open(&Place { location, key: flags.key }, self.traits())?;
+        let vault = self.open(&Place { location, key: flags.key })?;
         let scratch = Scratch::new()?;
         let at = vault.fetch(flags.at, &scratch.backup()).map_err(|why| vault.fail(why))?;
         print_notice(format_args!("fetched the state of {at}"));
         child.restore(&scratch, &vault.name(), Some(at)).map(Some)
+    }
+
+    fn open(&self, place: &Place) -> Result<Vault, Failure> {
+        Vault::open(place, self.traits()).map_err(|why| Failure::new(why.to_string()))
     }
 
     fn traits(&self) -> Traits {
@@ -120,8 +128,14 @@ impl Host<'_> {
     }
 
     fn act(&self, action: Action) -> Result<(), Failure> {
-        let open = |place| Vault::open(place, self.traits());
+        let open = |place| self.open(place);
         match &action {
+            Action::Init { place, .. } => {
+                let vault = Vault::init(place, self.traits());
+                let name = vault.map_err(|why| Failure::new(why.to_string()))?.name();
+                let text = format!("{name} is a new repository. `backup --repository` fills it.");
+                Summary::new(text).print(self.system, Path::new(&name), asks_for_json())
+            }
             Action::List { place, .. } => list::print(&open(place)?),
             Action::Verify { place, at, node_flags, .. } => {
                 self.check_node_flags(node_flags)?;

@@ -78,6 +78,14 @@ impl Shipping {
         state.reach(mark.time);
     }
 
+    /// Reads no further changes until the next base. Those that wait are still uploaded.
+    pub fn stop_reading(&self) {
+        let mut state = lock(&self.0);
+        state.cursor = None;
+        state.has_base = false;
+        state.last_base = None;
+    }
+
     /// Reads the next changes.
     pub fn read(&self, feed: &dyn Feed) -> io::Result<()> {
         let (cursor, waiting) = {
@@ -188,6 +196,10 @@ mod tests {
     }
 
     impl Feed for Window {
+        fn history(&self) -> io::Result<u64> {
+            Ok(1)
+        }
+
         fn save_base(&self, _: &File, _: &mut dyn FnMut(Mark)) -> io::Result<Summary> {
             unreachable!("The test plays the thread of the bases.")
         }
@@ -216,7 +228,7 @@ mod tests {
         let top = tempfile::tempdir().unwrap();
         let [place, away] = ["place", "away"].map(|name| top.path().join(name));
         let location = Location::Directory(place.clone());
-        let repository = &Repository::open_or_create(&location, "queue", Key::NONE).unwrap();
+        let repository = &Repository::init(&location, "queue", Key::NONE).unwrap();
         let shipping = Shipping::default();
         let restorable = || shipping.restorable().map(Moment::micros);
         shipping.resume(mark(1));

@@ -36,13 +36,14 @@ pub struct Vault {
 type Open = fn(&Location, &str, Key) -> io::Result<Repository>;
 
 impl Vault {
-    pub fn open(place: &Place, traits: Traits) -> Result<Vault, Failure> {
-        Vault::new(place, traits, Repository::open).map_err(|why| Failure::new(why.to_string()))
+    /// Opens a repository. The error is `NotConnected` if a later attempt may succeed.
+    pub fn open(place: &Place, traits: Traits) -> io::Result<Vault> {
+        Vault::new(place, traits, Repository::open)
     }
 
-    /// Opens or creates a repository. The error is `NotConnected` if a later attempt may succeed.
-    pub fn open_or_create(place: &Place, traits: Traits) -> io::Result<Vault> {
-        Vault::new(place, traits, Repository::open_or_create)
+    /// Creates a repository in an empty place.
+    pub fn init(place: &Place, traits: Traits) -> io::Result<Vault> {
+        Vault::new(place, traits, Repository::init)
     }
 
     pub fn name(&self) -> String {
@@ -151,7 +152,7 @@ impl Vault {
         }
         catalog.usable.iter().try_for_each(|backup| repository.check_backup(backup))?;
         let segments = repository.segments(Moment::default())?;
-        segments.iter().try_for_each(|segment| repository.check_segment(segment))?;
+        repository.check_segments(&segments)?;
         let windows = repository.windows(&catalog.usable)?;
         let pairs =
             windows.array_windows().filter(|[one, next]| one.end.is_some() && one.to < next.from);

@@ -12,8 +12,10 @@ use tempfile::tempfile;
 
 use super::key::random;
 use super::objects::{Repository, Transfer, damaged, is_damage};
+use super::parallel::{self, BLOCKS};
 use super::{delta, unchained};
 use crate::change::{Mark, Moment};
+use crate::origin::Origin;
 
 /// The directory of all backups.
 pub const BACKUPS: &str = "backups";
@@ -41,6 +43,9 @@ pub struct Description {
     /// The flags that have chosen a part of the cluster. All backups of a repository have the same.
     #[serde(default)]
     pub scope: String,
+    /// The cluster that it comes from. The history of a base's mark takes its place.
+    #[serde(default)]
+    pub origin: Origin,
     /// What it may lack, or why it has failed its verification. A *good* backup has none.
     #[serde(default)]
     pub warnings: Vec<String>,
@@ -154,7 +159,7 @@ impl Repository {
     /// # Errors
     /// Names the first that is missing or damaged.
     pub fn check_backup(&self, backup: &Backup) -> io::Result<()> {
-        self.read(&data_of(&backup.name), io::sink())
+        self.read(&data_of(&backup.name), BLOCKS, io::sink())
     }
 
     /// Reads all manifests.
@@ -166,12 +171,18 @@ impl Repository {
         self.read_marker().map_err(|why| io::Error::other(why.to_string()))?;
         let mut catalog = Catalog::default();
         let mut found = Vec::new();
-        for name in self.store.list(BACKUPS)?.into_iter().filter(|name| began(name).is_some()) {
-            match self.manifest(&name) {
-                Ok(backup) => found.push(self.with_verdict(backup)?),
+        let mut names = self.store.list(BACKUPS)?;
+        names.retain(|name| began(name).is_some());
+        let manifests = parallel::try_map(&names, |name| match self.manifest(name) {
+            Ok(backup) => self.with_verdict(backup).map(Ok),
+            Err(why) if is_damage(&why) => Ok(Err(why)),
+            Err(why) => Err(why),
+        })?;
+        for (name, manifest) in names.into_iter().zip(manifests) {
+            match manifest {
+                Ok(backup) => found.push(backup),
                 Err(why) if why.kind() == ErrorKind::NotFound => catalog.unfinished.push(name),
-                Err(why) if is_damage(&why) => _ = catalog.broken.insert(name, why.to_string()),
-                Err(why) => return Err(why),
+                Err(why) => _ = catalog.broken.insert(name, why.to_string()),
             }
         }
         for backup in &found {
@@ -223,7 +234,7 @@ impl Repository {
 
     fn manifest(&self, name: &str) -> io::Result<Backup> {
         let mut json = Vec::new();
-        self.read(&manifest_of(name), &mut json)?;
+        self.read(&manifest_of(name), 1, &mut json)?;
         serde_json::from_slice(&json).map_err(|_| damaged(&manifest_of(name)))
     }
 
@@ -247,7 +258,7 @@ impl Repository {
         let mut assembled: Option<File> = None;
         for link in chain(backups, backup).into_iter().rev() {
             let mut data = tempfile()?;
-            self.read(&data_of(&link.name), &data)?;
+            self.read(&data_of(&link.name), BLOCKS, &data)?;
             if let Some(old) = assembled {
                 let new = tempfile()?;
                 delta::apply(&old, &data, &new, &|bytes| self.report(Transfer::Compared(bytes)))?;

@@ -1,225 +1,250 @@
-//! Objects in a bucket of S3, which the variables of the AWS tools describe. It asks no metadata
-//! server for credentials.
+//! Objects in a bucket of S3, which the variables of the AWS tools describe.
+//!
+//! `object_store` signs, renews credentials and retries. Without credentials it would ask the
+//! machine's metadata service, so this module refuses to start unless a variable names their source.
 
+use std::collections::BTreeMap;
+use std::error::Error;
 use std::io::{self, ErrorKind};
-use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
-use rusty_s3::actions::ListObjectsV2;
-use rusty_s3::{Credentials, S3Action, UrlStyle};
-use ureq::http::{Method, Request, StatusCode};
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::client::HttpError;
+use object_store::path::Path;
+use object_store::{
+    BackoffConfig, Certificate, ClientConfigKey, ClientOptions, ObjectStore, ObjectStoreExt,
+    RetryConfig,
+};
+use tokio::runtime::{self, Runtime};
 
 use super::store::{MAX_OBJECT_BYTES, Store};
 
-/// The time for which a signature holds. It covers all attempts of a request.
-const VALIDITY: Duration = Duration::from_mins(15);
+/// The time for which a request is retried, and the longest pause between two attempts.
+const RETRY_TIMEOUT: Duration = Duration::from_mins(1);
+const MAX_PAUSE: Duration = Duration::from_secs(4);
 
-/// The time for a connection, or for the first line of a response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time for the beginning of a response, and for each further piece of it.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The time for a body. The largest needs 0.6 Mbit/s.
-const BODY_TIMEOUT: Duration = Duration::from_mins(2);
+/// The size of an upload that fits into that time at 0.1 Mbit/s.
+const SMALL_UPLOAD_BYTES: usize = 256 << 10;
 
-/// The pauses before the retries of a request.
-const PAUSES: [Duration; 3] =
-    [Duration::from_millis(100), Duration::from_millis(500), Duration::from_secs(2)];
+/// The time for a larger upload. Four of the largest at once need 0.6 Mbit/s.
+const UPLOAD_TIMEOUT: Duration = Duration::from_mins(10);
+
+const METADATA_SERVICE: &str = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
+const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
+
+/// The sources of credentials, each with the variables that it needs.
+const SOURCES: [&[&str]; 5] = [
+    &["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"],
+    &[WEB_IDENTITY, "AWS_ROLE_ARN"],
+    &["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"],
+    &["AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"],
+    &[METADATA_SERVICE],
+];
+
+const PROXIES: [&str; 4] = ["AWS_PROXY_URL", "HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"];
 
 /// The objects of a bucket below a prefix.
 pub struct Bucket {
-    bucket: rusty_s3::Bucket,
+    client: AmazonS3,
+    /// The same with the time that a large body needs.
+    patient_client: AmazonS3,
     prefix: String,
-    credentials: Credentials,
-    agent: ureq::Agent,
+    /// A variable that names a proxy.
+    proxy: Option<String>,
+    runtime: Runtime,
 }
 
-/// The reason why a request has failed.
-enum Failed {
-    ForNow(String),
-    ForGood(io::Error),
-}
+/// The variables of the environment that have a value.
+pub struct Variables(BTreeMap<String, String>);
 
 impl Bucket {
-    /// Reads the variables. It sends no request.
-    pub fn new(name: &str, prefix: &str) -> io::Result<Bucket> {
-        let (Some(key), Some(secret)) =
-            (variable(&["AWS_ACCESS_KEY_ID"]), variable(&["AWS_SECRET_ACCESS_KEY"]))
-        else {
-            return Err(io::Error::other(
-                "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and either AWS_REGION or, for \
-                 another server than Amazon's, AWS_ENDPOINT_URL",
-            ));
+    /// Returns the bucket that the variables describe. It sends no request.
+    pub fn new(name: &str, prefix: &str, variables: &Variables) -> io::Result<Bucket> {
+        let builder = variables.builder(name)?;
+        let build = |builder: AmazonS3Builder| {
+            builder.build().map_err(|why| io::Error::other(with_causes(&why)))
         };
-        let credentials = match variable(&["AWS_SESSION_TOKEN"]) {
-            Some(token) => Credentials::new_with_token(key, secret, token),
-            None => Credentials::new(key, secret),
-        };
-        let region = variable(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
-        let endpoint = variable(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]);
-        // A dot in a host name would not match Amazon's certificate.
-        let is_hosted = endpoint.is_none() && !name.contains('.');
-        let style = if is_hosted { UrlStyle::VirtualHost } else { UrlStyle::Path };
-        let endpoint = match (endpoint, &region) {
-            (Some(endpoint), _) => endpoint,
-            (None, Some(region)) => format!("https://s3.{region}.amazonaws.com"),
-            (None, None) => return Err(io::Error::other("set AWS_REGION or AWS_ENDPOINT_URL")),
-        };
-        let invalid = |why: String| {
-            io::Error::other(format!("the endpoint is no URL such as https://HOST:PORT: {why}"))
-        };
-        let url = endpoint.parse().map_err(|why| invalid(format!("{why}")))?;
-        let region = region.unwrap_or_else(|| "us-east-1".into());
-        let bucket = rusty_s3::Bucket::new(url, style, name.to_string(), region);
-        let bucket = bucket.map_err(|why| invalid(why.to_string()))?;
-        let agent = agent(bucket.base_url().scheme() == "https")?;
-        Ok(Bucket { bucket, prefix: prefix.into(), credentials, agent })
+        let client = build(builder.clone())?;
+        let timeout = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
+        let patient = builder.with_config(timeout, format!("{}s", UPLOAD_TIMEOUT.as_secs()));
+        let is_proxy = |name: &&String| PROXIES.iter().any(|it| it.eq_ignore_ascii_case(name));
+        Ok(Bucket {
+            patient_client: build(patient.with_credentials(client.credentials().clone()))?,
+            client,
+            prefix: prefix.into(),
+            proxy: variables.0.keys().find(is_proxy).cloned(),
+            runtime: runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?,
+        })
     }
 
-    /// Sends a request that is safe to repeat, and returns the body of its response. The error is
-    /// `NotConnected` if a later attempt may succeed.
-    fn call(&self, method: &Method, url: &str, body: &[u8]) -> io::Result<Vec<u8>> {
-        let mut pauses = PAUSES.into_iter();
-        loop {
-            match (self.attempt(method, url, body), pauses.next()) {
-                (Ok(body), _) => return Ok(body),
-                (Err(Failed::ForGood(why)), _) => return Err(why),
-                (Err(Failed::ForNow(_)), Some(pause)) => thread::park_timeout(pause),
-                (Err(Failed::ForNow(why)), None) => {
-                    let server = self.bucket.base_url().origin().ascii_serialization();
-                    return Err(io::Error::new(
-                        ErrorKind::NotConnected,
-                        format!("{server}: {why}"),
-                    ));
-                }
+    fn path(&self, name: &str) -> io::Result<Path> {
+        Path::parse(format!("{}{name}", self.prefix)).map_err(io::Error::other)
+    }
+
+    fn wait<T>(&self, request: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
+        self.runtime.block_on(request).map_err(|error| self.explain(&error))
+    }
+
+    /// Returns an error with advice. Its kind is `NotConnected` if a later attempt may succeed.
+    fn explain(&self, error: &object_store::Error) -> io::Error {
+        let text = with_causes(error);
+        if causes(error).any(<dyn Error>::is::<HttpError>) {
+            let proxy = self.proxy.as_ref().map(|it| format!(". Check the proxy in {it} too"));
+            return io::Error::new(ErrorKind::NotConnected, text + &proxy.unwrap_or_default());
+        }
+        let element = |name: &str| {
+            let (_, rest) = text.split_once(&format!("<{name}>"))?;
+            rest.split_once('<').map(|(content, _)| content)
+        };
+        let is_passing = ["status code: 5", "status code: 429"].iter().any(|it| text.contains(it));
+        let kind = if is_passing { ErrorKind::NotConnected } else { ErrorKind::Other };
+        let Some(code) = element("Code") else { return io::Error::new(kind, text) };
+        let (kind, advice) = match code {
+            "NoSuchKey" => return ErrorKind::NotFound.into(),
+            "NoSuchBucket" => (kind, ". Create the bucket first"),
+            "ExpiredToken" => (kind, ". Use a role, whose token is renewed"),
+            "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => {
+                (kind, ". Check the credentials. They must allow get, put, list and delete")
             }
-        }
-    }
-
-    fn attempt(&self, method: &Method, url: &str, body: &[u8]) -> Result<Vec<u8>, Failed> {
-        // The URL is a credential, so no error may repeat it.
-        let broken = |why: ureq::Error| Failed::ForNow(why.to_string().replace(url, "its URL"));
-        let request = Request::builder().method(method).uri(url);
-        let response = if method == Method::PUT {
-            request.body(body).map(|request| self.agent.run(request))
-        } else {
-            request.body(()).map(|request| self.agent.run(request))
+            "AuthorizationHeaderMalformed" | "PermanentRedirect" => {
+                (kind, ". Check AWS_REGION and AWS_ENDPOINT_URL")
+            }
+            "QuotaExceeded" | "XMinioAdminBucketQuotaExceeded" | "XMinioStorageFull" => {
+                (ErrorKind::StorageFull, "")
+            }
+            _ => (kind, ""),
         };
-        let mut response = response.map_err(|why| broken(why.into()))?.map_err(broken)?;
-        let body = response.body_mut().with_config().limit(MAX_OBJECT_BYTES).read_to_vec();
-        let body = body.map_err(broken)?;
-        match response.status() {
-            status if status.is_success() => Ok(body),
-            status => Err(refusal(status, &String::from_utf8_lossy(&body))),
-        }
-    }
-
-    fn path(&self, name: &str) -> String {
-        format!("{}{name}", self.prefix)
+        // The rest of the body can repeat the request, which has the token.
+        let message = element("Message").unwrap_or_default().trim_end_matches('.');
+        io::Error::new(kind, format!("{code}: {message}{advice}"))
     }
 }
 
 impl Store for Bucket {
     fn put(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        let url = self.bucket.put_object(Some(&self.credentials), &self.path(name)).sign(VALIDITY);
-        self.call(&Method::PUT, url.as_str(), bytes).map(drop)
+        let is_small = bytes.len() <= SMALL_UPLOAD_BYTES;
+        let client = if is_small { &self.client } else { &self.patient_client };
+        self.wait(client.put(&self.path(name)?, bytes.to_vec().into())).map(drop)
     }
 
     fn get(&self, name: &str) -> io::Result<Vec<u8>> {
-        let url = self.bucket.get_object(Some(&self.credentials), &self.path(name)).sign(VALIDITY);
-        self.call(&Method::GET, url.as_str(), &[])
+        let response = self.wait(self.client.get(&self.path(name)?))?;
+        if response.meta.size > MAX_OBJECT_BYTES {
+            return Err(io::Error::new(ErrorKind::InvalidData, format!("{name} is damaged")));
+        }
+        self.wait(response.bytes()).map(Vec::from)
     }
 
     fn list(&self, directory: &str) -> io::Result<Vec<String>> {
-        let prefix = self.path(format!("{directory}/").trim_start_matches('/'));
-        let mut request = self.bucket.list_objects_v2(Some(&self.credentials));
-        request.with_prefix(prefix.clone());
-        request.with_delimiter("/");
-        // Servers differ in how they escape a space, and our own names need no escapes.
-        request.query_mut().remove("encoding-type");
-        let mut names = Vec::new();
-        loop {
-            let body = self.call(&Method::GET, request.sign(VALIDITY).as_str(), &[])?;
-            let page = ListObjectsV2::parse_response(&String::from_utf8_lossy(&body))
-                .map_err(|why| io::Error::other(format!("its list is not one of S3: {why}")))?;
-            let objects = page.contents.into_iter().map(|object| object.key);
-            for path in objects.chain(page.common_prefixes.into_iter().map(|it| it.prefix)) {
-                let name = path.strip_prefix(&prefix).unwrap_or(&path).trim_end_matches('/');
-                if !name.is_empty() {
-                    names.push(name.to_string());
-                }
-            }
-            let Some(token) = page.next_continuation_token else { break };
-            request.with_continuation_token(token);
-        }
+        let directory = self.path(directory)?;
+        let found = self.wait(self.client.list_with_delimiter(Some(&directory)))?;
+        let objects = found.objects.into_iter().map(|object| object.location);
+        // Some tools store an empty object for the directory itself.
+        let paths = objects.chain(found.common_prefixes).filter(|path| *path != directory);
+        let mut names = Vec::from_iter(paths.filter_map(|path| path.filename().map(String::from)));
         names.sort();
         Ok(names)
     }
 
     fn delete(&self, name: &str) -> io::Result<()> {
-        let path = self.path(name);
-        let url = self.bucket.delete_object(Some(&self.credentials), &path).sign(VALIDITY);
-        match self.call(&Method::DELETE, url.as_str(), &[]) {
+        match self.wait(self.client.delete(&self.path(name)?)) {
             Err(why) if why.kind() == ErrorKind::NotFound => Ok(()),
-            deleted => deleted.map(drop),
+            deleted => deleted,
         }
     }
 }
 
-/// Returns the first of these variables that has a value.
-fn variable(names: &[&str]) -> Option<String> {
-    let values = names.iter().filter_map(|name| std::env::var(name).ok());
-    values.map(|value| value.trim().to_string()).find(|value| !value.is_empty())
-}
+impl Variables {
+    /// Returns those of this process.
+    pub fn of_process() -> Variables {
+        let texts = std::env::vars_os()
+            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        Variables::new(texts)
+    }
 
-/// Returns a pool of connections that follows no redirect.
-fn agent(has_tls: bool) -> io::Result<ureq::Agent> {
-    let mut settings = ureq::Agent::config_builder()
-        .max_redirects(0)
-        .http_status_as_error(false)
-        .timeout_resolve(Some(RESPONSE_TIMEOUT))
-        .timeout_connect(Some(RESPONSE_TIMEOUT))
-        .timeout_send_request(Some(BODY_TIMEOUT))
-        .timeout_send_body(Some(BODY_TIMEOUT))
-        .timeout_recv_response(Some(RESPONSE_TIMEOUT))
-        .timeout_recv_body(Some(BODY_TIMEOUT));
-    if has_tls {
-        let found = match variable(&["AWS_CA_BUNDLE"]) {
-            Some(file) => rustls_native_certs::load_certs_from_paths(Some(Path::new(&file)), None),
-            None => rustls_native_certs::load_native_certs(),
-        };
-        if found.certs.is_empty() {
+    pub fn new(all: impl IntoIterator<Item = (String, String)>) -> Variables {
+        let trimmed = all.into_iter().map(|(name, value)| (name, value.trim().to_string()));
+        Variables(trimmed.filter(|(_, value)| !value.is_empty()).collect())
+    }
+
+    /// Returns the value of the first of these variables that has one.
+    fn first(&self, names: &[&str]) -> Option<&str> {
+        names.iter().find_map(|name| self.0.get(*name)).map(String::as_str)
+    }
+
+    fn builder(&self, bucket: &str) -> io::Result<AmazonS3Builder> {
+        if !SOURCES.iter().any(|names| names.iter().all(|name| self.0.contains_key(*name))) {
+            return Err(io::Error::other(format!(
+                "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For the role of an EC2 instance, \
+                 set {METADATA_SERVICE} instead"
+            )));
+        }
+        let endpoint = self.first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]);
+        if endpoint.is_none() && self.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]).is_none() {
             return Err(io::Error::other(
-                "no authority is trusted. AWS_CA_BUNDLE must name a file with certificates in PEM",
+                "set AWS_REGION or, for another server than Amazon's, AWS_ENDPOINT_URL",
             ));
         }
-        let roots = found.certs.iter().map(|der| Certificate::from_der(der).to_owned());
-        let roots = RootCerts::new_with_certs(&Vec::from_iter(roots));
-        settings = settings.tls_config(TlsConfig::builder().root_certs(roots).build());
+        let is_plain = endpoint.is_some_and(|url| url.starts_with("http://"));
+        if !is_plain && endpoint.is_some_and(|url| !url.starts_with("https://")) {
+            return Err(io::Error::other("the endpoint is no URL such as https://HOST:PORT"));
+        }
+        let backoff = BackoffConfig { max_backoff: MAX_PAUSE, ..BackoffConfig::default() };
+        let retry = RetryConfig { backoff, max_retries: usize::MAX, retry_timeout: RETRY_TIMEOUT };
+        let mut builder = AmazonS3Builder::new()
+            .with_client_options(self.client_options(is_plain)?)
+            .with_retry(retry)
+            // A bucket with Object Lock takes no upload without a checksum.
+            .with_checksum_algorithm(Checksum::SHA256)
+            // Not every server has that request.
+            .with_disable_bulk_delete(true)
+            // A dot in a host name would not match Amazon's certificate.
+            .with_virtual_hosted_style_request(endpoint.is_none() && !bucket.contains('.'));
+        for (name, value) in self.0.iter().filter(|(name, _)| name.starts_with("AWS_")) {
+            if let Ok(key) = name.to_ascii_lowercase().parse() {
+                builder = builder.with_config(key, value);
+            }
+        }
+        if let Some(url) = self.first(&[METADATA_SERVICE]) {
+            builder = builder.with_metadata_endpoint(url.trim_end_matches('/'));
+        }
+        Ok(builder.with_bucket_name(bucket))
     }
-    Ok(settings.build().into())
+
+    fn client_options(&self, is_plain: bool) -> io::Result<ClientOptions> {
+        let options = ClientOptions::new()
+            .with_allow_http(is_plain)
+            .with_timeout_disabled()
+            .with_read_timeout(RESPONSE_TIMEOUT);
+        if is_plain && self.first(&[WEB_IDENTITY]).is_none() {
+            // Nothing uses TLS, so the machine needs no authorities.
+            return Ok(options.with_no_system_certificates(true));
+        }
+        let Some(file) = self.first(&["AWS_CA_BUNDLE"]) else { return Ok(options) };
+        let pem = std::fs::read(file).unwrap_or_default();
+        let authorities = Certificate::from_pem_bundle(&pem).unwrap_or_default();
+        if authorities.is_empty() {
+            return Err(io::Error::other(
+                "AWS_CA_BUNDLE must name a file with certificates in PEM",
+            ));
+        }
+        let options = options.with_no_system_certificates(true);
+        Ok(authorities.into_iter().fold(options, ClientOptions::with_root_certificate))
+    }
 }
 
-/// Explains a response with an error, whose body is XML.
-fn refusal(status: StatusCode, body: &str) -> Failed {
-    let element = |name: &str| {
-        let (_, rest) = body.split_once(&format!("<{name}>"))?;
-        rest.split_once('<').map(|(text, _)| text)
-    };
-    let code = element("Code").unwrap_or_default();
-    let why = format!("{status} {code} {}", element("Message").unwrap_or_default());
-    let why = why.trim_end_matches(['.', ' ']);
-    let advice = match code {
-        "NoSuchKey" => return Failed::ForGood(ErrorKind::NotFound.into()),
-        "NoSuchBucket" => "Create the bucket first",
-        "RequestTimeout" => return Failed::ForNow(why.into()),
-        _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
-            return Failed::ForNow(why.into());
-        }
-        _ if status == StatusCode::FORBIDDEN => {
-            "Check the credentials and the clock. They must allow get, put, list and delete"
-        }
-        _ => "Check AWS_REGION and AWS_ENDPOINT_URL",
-    };
-    Failed::ForGood(io::Error::other(format!("{why}. {advice}")))
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |error| (*error).source())
+}
+
+/// Returns the text of an error, and that of its first cause if it lacks that.
+fn with_causes(error: &(dyn Error + 'static)) -> String {
+    let text = error.to_string();
+    match causes(error).last().map(ToString::to_string) {
+        Some(cause) if !text.contains(&cause) => format!("{text}: {cause}"),
+        _ => text,
+    }
 }

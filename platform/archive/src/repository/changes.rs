@@ -4,6 +4,7 @@
 //! a list of names is as trustworthy as their content. Each change in it has its position, its time
 //! and its length as little-endian `u64`, and then its bytes.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use tempfile::tempfile;
 use super::backups::{Backup, CLOCK_ERROR, Catalog, began, stamp};
 use super::key::random;
 use super::objects::Repository;
+use super::parallel::{self, SMALL_REQUESTS};
 use super::timeline::{Plan, Segment, Timeline, Window, describe_gap};
 use crate::change::{Change, Mark, Moment};
 use crate::source::damaged;
@@ -35,7 +37,10 @@ pub struct Batch {
 /// The changes of a plan.
 struct Changes<'a> {
     repository: &'a Repository,
-    segments: std::slice::Iter<'a, Segment>,
+    /// The segments that are not fetched yet, some at a time.
+    segments: std::slice::Chunks<'a, Segment>,
+    /// The position at the end of each fetched segment, and its changes unless it is empty.
+    fetched: VecDeque<(u64, io::Result<Option<File>>)>,
     until: Moment,
     /// The open segment, and the position up to which earlier ones have its changes.
     open: Option<(BufReader<File>, u64)>,
@@ -149,8 +154,11 @@ impl Repository {
     /// Fails if the repository cannot be reached.
     pub fn segments(&self, since: Moment) -> io::Result<Vec<Segment>> {
         let mut segments = Vec::new();
-        for hour in self.store.list(CHANGES)?.into_iter().filter(|it| *it >= hour_of(since)) {
-            for name in self.store.list(&format!("{CHANGES}/{hour}"))? {
+        let mut hours = self.hours()?;
+        hours.retain(|hour| *hour >= hour_of(since));
+        let lists = parallel::try_map(&hours, |it| self.store.list(&format!("{CHANGES}/{it}")))?;
+        for (hour, names) in hours.iter().zip(lists) {
+            for name in names {
                 if let Some(segment) = parse(&name)
                     && self.name_of(&segment) == format!("{CHANGES}/{hour}/{name}")
                 {
@@ -213,7 +221,8 @@ impl Repository {
     pub fn changes<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = io::Result<Change>> {
         let mut changes = Changes {
             repository: self,
-            segments: plan.segments.iter(),
+            segments: plan.segments.chunks(SMALL_REQUESTS),
+            fetched: VecDeque::new(),
             until: plan.at,
             open: None,
             reached: plan.backup.description.mark.map_or(0, |mark| mark.position),
@@ -221,12 +230,31 @@ impl Repository {
         std::iter::from_fn(move || changes.next().transpose())
     }
 
-    /// Reads the objects of a segment.
+    /// Reads the objects of some segments.
     ///
     /// # Errors
     /// Names the first that is missing or damaged.
-    pub fn check_segment(&self, segment: &Segment) -> io::Result<()> {
-        if segment.is_empty { Ok(()) } else { self.read(&self.name_of(segment), io::sink()) }
+    pub fn check_segments(&self, segments: &[Segment]) -> io::Result<()> {
+        let full = Vec::from_iter(segments.iter().filter(|segment| !segment.is_empty));
+        parallel::try_map(&full, |it| self.read(&self.name_of(it), 1, io::sink())).map(drop)
+    }
+
+    /// Returns the names of the directories with segments.
+    pub(super) fn hours(&self) -> io::Result<Vec<String>> {
+        let mut names = self.store.list(CHANGES)?;
+        names.retain(|name| format!("{name}0000Z").parse::<Moment>().is_ok());
+        Ok(names)
+    }
+
+    /// Returns a temporary file with the changes of a segment, unless it has none.
+    fn fetch_segment(&self, segment: &Segment) -> io::Result<Option<File>> {
+        if segment.is_empty {
+            return Ok(None);
+        }
+        let mut file = tempfile()?;
+        self.read(&self.name_of(segment), 1, &file).map_err(advise)?;
+        file.rewind()?;
+        Ok(Some(file))
     }
 
     fn timeline<'a>(&self, backups: &'a [Backup]) -> io::Result<Timeline<'a>> {
@@ -255,14 +283,15 @@ impl Changes<'_> {
                 }
                 continue;
             }
-            let Some(segment) = self.segments.next() else { return Ok(None) };
-            if !segment.is_empty {
-                let mut file = tempfile()?;
-                self.repository.read(&self.repository.name_of(segment), &file).map_err(advise)?;
-                file.rewind()?;
-                self.open = Some((BufReader::new(file), self.reached));
+            if self.fetched.is_empty()
+                && let Some(segments) = self.segments.next()
+            {
+                let fetch = |it: &Segment| (it.end.position, self.repository.fetch_segment(it));
+                self.fetched = parallel::all(segments, fetch).into();
             }
-            self.reached = segment.end.position;
+            let Some((end, file)) = self.fetched.pop_front() else { return Ok(None) };
+            self.open = file?.map(|file| (BufReader::new(file), self.reached));
+            self.reached = end;
         }
     }
 }

@@ -6,6 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::store::{MARKER, MAX_OBJECT_BYTES, Store};
+use crate::durable::sync_directory;
 
 /// A directory with objects.
 pub struct Directory(pub PathBuf);
@@ -33,7 +34,7 @@ impl Store for Directory {
         partial.write_all(bytes)?;
         partial.as_file().sync_all()?;
         partial.persist(&path)?;
-        File::open(directory)?.sync_all()
+        sync_directory(directory)
     }
 
     fn get(&self, name: &str) -> io::Result<Vec<u8>> {
@@ -64,9 +65,11 @@ impl Store for Directory {
     fn delete(&self, name: &str) -> io::Result<()> {
         let path = self.0.join(name);
         let directory = path.parent().expect("An object is below the top.");
-        match fs::remove_file(&path).and_then(|()| File::open(directory)?.sync_all()) {
-            Err(why) if why.kind() == ErrorKind::NotFound => {}
-            removed => removed?,
+        match fs::remove_file(&path).and_then(|()| sync_directory(directory)) {
+            // No object is a directory. A NAS may have added one, such as `@eaDir`.
+            Err(why) if why.kind() == ErrorKind::NotFound || path.is_dir() => {}
+            Err(why) => return Err(io::Error::new(why.kind(), format!("{name}: {why}"))),
+            Ok(()) => {}
         }
         // This fails while the directory has other objects.
         _ = fs::remove_dir(directory);
@@ -81,5 +84,5 @@ fn create_durably(directory: &Path) -> io::Result<()> {
     let parent = directory.parent().ok_or(ErrorKind::InvalidFilename)?;
     create_durably(parent)?;
     DirBuilder::new().mode(0o700).recursive(true).create(directory)?;
-    File::open(parent)?.sync_all()
+    sync_directory(parent)
 }

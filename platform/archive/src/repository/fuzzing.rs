@@ -31,7 +31,7 @@ pub fn restores(input: &[u8]) -> bool {
     if let Some((choice, patch)) = input.split_first() {
         let name = &EXAMPLE.names[usize::from(*choice) % EXAMPLE.names.len()];
         let mut content = Vec::new();
-        repository.read(name, &mut content).expect(IN_MEMORY);
+        repository.read(name, 1, &mut content).expect(IN_MEMORY);
         content.resize(content.len().max(patch.len()), 0);
         content.iter_mut().zip(patch).for_each(|(byte, flips)| *byte ^= flips);
         repository.store.delete(name).expect(IN_MEMORY);

@@ -4,7 +4,7 @@
 //! ```text
 //! repository.json            the version of this layout, the system, and a check of the key
 //! backups/NAME/data          a whole backup, or its difference from an earlier one
-//! backups/NAME/manifest      its time, its parent and its digest
+//! backups/NAME/manifest      its time, its cluster, its parent and its digest
 //! backups/NAME/failed        exists while its last verification has failed
 //! changes/HOUR/NAME          a segment: the changes between two marks, which its name has
 //! ```
@@ -28,6 +28,8 @@ mod key;
 #[cfg(any(test, feature = "fuzzing"))]
 mod memory;
 mod objects;
+mod owner;
+mod parallel;
 mod retention;
 mod store;
 #[cfg(test)]

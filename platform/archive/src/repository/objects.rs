@@ -7,15 +7,16 @@ use std::sync::Arc;
 use lz4_flex::block::{compress, decompress};
 use serde::{Deserialize, Serialize};
 
-use super::bucket::Bucket;
+use super::bucket::{Bucket, Variables};
 use super::directory::Directory;
 use super::key::Key;
+use super::parallel::{self, BLOCKS};
 use super::store::{Location, MARKER, Store};
 
 /// The version of the layout, and of all its objects.
 const FORMAT: u64 = 1;
 
-/// The content of one object, and so about the memory of a transfer.
+/// The content of one object.
 const BLOCK_BYTES: usize = 8 << 20;
 
 /// An open repository. A clone uses the same connections.
@@ -70,14 +71,13 @@ impl Repository {
         Ok(repository)
     }
 
-    /// Opens a repository, and creates it first if its place is empty.
+    /// Creates a repository in an empty place.
     ///
     /// # Errors
-    /// Fails if the place has anything else.
-    pub fn open_or_create(location: &Location, system: &str, key: Key) -> io::Result<Repository> {
+    /// Fails if the place has a repository, or anything else.
+    pub fn init(location: &Location, system: &str, key: Key) -> io::Result<Repository> {
         let repository = Repository::new(connect(location)?, key);
         repository.create(system)?;
-        repository.check(system)?;
         Ok(repository)
     }
 
@@ -97,35 +97,51 @@ impl Repository {
     /// Stores content under a name, and returns the bytes that it takes.
     pub(super) fn write(&self, name: &str, mut content: impl Read) -> io::Result<u64> {
         let mut stored = 0;
-        let mut block = Vec::new();
-        for blocks in 0.. {
-            block.clear();
+        let mut blocks = 0;
+        let mut waiting: Vec<(String, Vec<u8>)> = Vec::new();
+        loop {
+            let mut block = Vec::new();
             content.by_ref().take(self.block_bytes as u64).read_to_end(&mut block)?;
-            if block.len() < self.block_bytes {
-                let head = postcard::to_vec(&Head { blocks, end: &block });
-                stored += self.put(name, &head.map_err(io::Error::other)?)?;
-                break;
+            let is_last = block.len() < self.block_bytes;
+            if is_last || waiting.len() == BLOCKS {
+                for bytes in parallel::all(&waiting, |(name, block)| self.put(name, block)) {
+                    stored += bytes?;
+                }
+                waiting.clear();
             }
-            stored += self.put(&format!("{name}.{blocks}"), &block)?;
+            if is_last {
+                let head = postcard::to_vec(&Head { blocks, end: &block });
+                return Ok(stored + self.put(name, &head.map_err(io::Error::other)?)?);
+            }
+            waiting.push((format!("{name}.{blocks}"), block));
+            blocks += 1;
         }
-        Ok(stored)
     }
 
-    /// Copies the content with a name to `output`. The error is `NotFound` if there is none.
-    pub(super) fn read(&self, name: &str, mut output: impl Write) -> io::Result<()> {
+    /// Copies the content with a name to `output`, and fetches that many blocks at once. The error
+    /// is `NotFound` if there is none.
+    pub(super) fn read(&self, name: &str, width: usize, mut output: impl Write) -> io::Result<()> {
         let head = self.get(name)?;
         let Head { blocks, end } = postcard::from_bytes(&head).map_err(|_| damaged(name))?;
-        for block in 0..blocks {
-            output.write_all(&self.get(&format!("{name}.{block}"))?)?;
+        for first in (0..blocks).step_by(width) {
+            let numbers = Vec::from_iter((first..blocks).take(width));
+            for block in parallel::all(&numbers, |number| self.get(&format!("{name}.{number}"))) {
+                output.write_all(&block?)?;
+            }
         }
         output.write_all(end)
     }
 
     /// Removes all objects directly below a name.
     pub(super) fn clear(&self, directory: &str) -> io::Result<()> {
-        for name in self.store.list(directory)? {
-            self.store.delete(&format!("{directory}/{name}"))?;
-            self.report(Transfer::Removed)?;
+        // The blocks go last, so that no content remains in part.
+        let (blocks, heads): (Vec<String>, Vec<String>) =
+            self.store.list(directory)?.into_iter().partition(|name| name.contains('.'));
+        for names in [heads, blocks] {
+            parallel::try_map(&names, |name| {
+                self.store.delete(&format!("{directory}/{name}"))?;
+                self.report(Transfer::Removed)
+            })?;
         }
         Ok(())
     }
@@ -154,9 +170,10 @@ impl Repository {
 
     pub(super) fn create(&self, system: &str) -> io::Result<()> {
         let mut names = self.store.list("")?;
-        names.retain(|name| !name.starts_with('.') && name != "lost+found");
+        // A file system or a NAS adds such names, as in `@eaDir` and `#recycle`.
+        names.retain(|name| !name.starts_with(['.', '@', '#']) && name != "lost+found");
         if names.iter().any(|name| name == MARKER) {
-            return Ok(());
+            return Err(io::Error::new(ErrorKind::AlreadyExists, "it is a repository already"));
         }
         if let Some(name) = names.first() {
             return Err(io::Error::other(format!(
@@ -170,7 +187,8 @@ impl Repository {
     pub(super) fn read_marker(&self) -> io::Result<Marker> {
         match self.store.get(MARKER) {
             Err(why) if why.kind() == ErrorKind::NotFound => Err(io::Error::other(format!(
-                "it is no repository, because it has no {MARKER}. `backup --repository` creates one"
+                "it is no repository, because it has no {MARKER}. Check the name, and that its disk \
+                 is mounted. `repository init` creates a new one"
             ))),
             marker => serde_json::from_slice(&marker?).map_err(|_| damaged(MARKER)),
         }
@@ -208,6 +226,8 @@ pub fn is_damage(error: &io::Error) -> bool {
 fn connect(location: &Location) -> io::Result<Arc<dyn Store>> {
     Ok(match location {
         Location::Directory(path) => Arc::new(Directory(absolute(path)?)),
-        Location::Bucket { bucket, prefix } => Arc::new(Bucket::new(bucket, prefix)?),
+        Location::Bucket { bucket, prefix } => {
+            Arc::new(Bucket::new(bucket, prefix, &Variables::of_process())?)
+        }
     })
 }

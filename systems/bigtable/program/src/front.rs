@@ -17,6 +17,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
 use crate::budget::{Budget, adds_data};
+use crate::jobs::Jobs;
 
 /// The least that a request counts for. Clients then take 8,192 of the queue's 16,384 places, and
 /// the results of jobs always find one.
@@ -37,16 +38,19 @@ struct Process {
     /// The bytes of requests that the process may still get.
     room: Arc<Semaphore>,
     budget: Arc<Mutex<Budget>>,
+    jobs: Jobs,
 }
 
 impl Front {
     pub fn new(
         node: Handle<Node>,
         budget: Arc<Mutex<Budget>>,
+        jobs: Jobs,
         token: Option<Token>,
         tls: Option<Arc<Credentials>>,
     ) -> Front {
-        let process = Process { node, budget, room: Arc::new(Semaphore::new(MAX_PENDING_BYTES)) };
+        let room = Arc::new(Semaphore::new(MAX_PENDING_BYTES));
+        let process = Process { node, room, budget, jobs };
         let tls = tls.map(|credentials| credentials.acceptor().offering(&["h2"]));
         Front { server: Server::with_token(process, token, MAX_PENDING_BYTES), tls }
     }
@@ -73,6 +77,10 @@ pub fn refusal(reason: &str) -> Vec<u8> {
 }
 
 impl Store for Process {
+    fn database(&self) -> Option<u64> {
+        self.jobs.database()
+    }
+
     async fn execute(&self, request: Request) -> Result<Response, Error> {
         let (bytes, is_read_only) = (bytes_of(&request), request.is_read_only());
         if adds_data(&request) && !lock(&self.budget).spend(bytes as u64) {

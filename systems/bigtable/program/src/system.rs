@@ -169,6 +169,7 @@ impl System for Bigtable {
 impl Replication for OverGfs {
     const PROTOCOL: Protocol = Protocol::Own;
     const NEEDS_LEADER: bool = false;
+    const FEWEST_MEMBERS: usize = 1;
     const NO_TAKEOVER: Option<&'static str> = Some(
         "a tablet server stores nothing. Use the flag on its GFS or its lock service, and start \
          this node without it",
@@ -211,8 +212,8 @@ impl Replication for OverGfs {
         {
             jobs.refuse(why);
         }
-        let contact = Contact { cluster: config.cluster, me: config.me, node: node.clone(), jobs };
-        Running { front: Front::new(node, budget, token, tls), contact }
+        let front = Front::new(node.clone(), budget, jobs.clone(), token, tls);
+        Running { front, contact: Contact { cluster: config.cluster, me: config.me, node, jobs } }
     }
 
     /// Takes the questions about members too, because their numbers come from the lock service.

@@ -13,9 +13,11 @@ use crate::download::{MAY_LAG, RootLogin};
 /// The number by which logs name the store.
 const SYSTEM: u8 = 0;
 
+const EXISTS: &str = "it exists already. Name a new file, or add --replace to lose that backup";
+
 /// The arguments of `synod-etcd backup`.
 #[derive(Args)]
-#[command(after_help = "The file is a snapshot of etcd, and may replace an earlier one.")]
+#[command(after_help = "The file is a snapshot of etcd.")]
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
@@ -33,6 +35,9 @@ impl Backup {
     pub fn run(self) -> Result<(), Failure> {
         let file = &self.flags.file;
         self.flags.run("etcd", || {
+            if !self.flags.replace && file.metadata().is_ok_and(|it| it.len() > 0) {
+                return Err(io::Error::other(EXISTS));
+            }
             let (mut download, warning) = self.read()?;
             check_interrupt()?;
             download.save(file).map_err(|why| io::Error::other(why.to_string()))?;

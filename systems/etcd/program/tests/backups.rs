@@ -275,6 +275,8 @@ async fn a_backup_of_a_running_or_a_killed_node_has_its_last_write() {
             run(directory.path(), &format!("synod backup a --endpoints {endpoints}"));
         assert_eq!(code, 0, "{text}");
         let flags = format!("--endpoints {endpoints}");
+        let again = |more| run(directory.path(), &format!("synod backup a {flags} {more}")).0;
+        assert_eq!([again(""), again("--replace")], [2, 0]);
         testkit::check_pipe_and_repository(crate::PROGRAM, &flags, ("revision", &2.into()));
         cluster.kill_all();
         testkit::back_up_directory(
@@ -289,4 +291,11 @@ async fn a_backup_of_a_running_or_a_killed_node_has_its_last_write() {
         }
         assert_eq!(entries(directory.path()).len(), 2);
     }
+}
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let clusters = [(); 2].map(|()| Cluster::prepared(1, "raft", |_| {}));
+    let [own, other] = clusters.each_ref().map(|it| format!("--endpoints {}", it.endpoint(0)));
+    testkit::check_repository_refuses(crate::PROGRAM, &own, &other);
 }

@@ -40,6 +40,8 @@ pub enum Request {
     /// Returns such an encrypted page of the database as it was when this connection asked for the
     /// first page, whose name is empty.
     BackupInstant(String),
+    /// Returns [`Response::Number`].
+    Identify,
 }
 
 /// The keys that an administrator has made, so that no node sees a password without need.
@@ -64,6 +66,8 @@ pub enum Response {
     Page(Bytes, String, u32),
     /// The principal has a policy, so a node must see its password: send [`Request::SetPassword`].
     NeedsPassword,
+    /// A random number from the founding of the realm. No restore changes it.
+    Number(u64),
 }
 
 /// What an administrator sees of a principal.

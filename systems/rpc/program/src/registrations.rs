@@ -5,7 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use archive::{Format, Reader};
 use clap::{Args, Subcommand};
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Output, RestoreFlags, Summary};
+use commands::backup::{
+    BackupFlags, DataCopy, DataFlag, Origin, Output, RestoreFlags, Summary, origin_at,
+};
 use commands::failure::Failure;
 use commands::print::{print_line, visible};
 use commands::system::System;
@@ -30,7 +32,7 @@ pub enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// Save these registrations to a new file, or over an earlier backup
+    /// Save these registrations to a file
     Backup {
         #[command(flatten)]
         flags: BackupFlags,
@@ -78,14 +80,18 @@ impl Command {
                 }
             }
             Command::Backup { flags, source, host, binder } => {
-                flags.save_or_replace(&FORMAT, |output| match &source.data {
+                flags.save(&FORMAT, |output| match &source.data {
                     Some(data) => {
                         let copy = DataCopy::of_log(data, Flags::NUMBER, &flags.file)?;
                         Ok(save_machine(&copy, host, output)?.warn([copy.warning()]))
                     }
                     None => {
                         let all = binder.client().dump().map_err(io::Error::other);
-                        save(all.map_err(DataFlag::suggest)?, output)
+                        let all = all.map_err(DataFlag::suggest)?;
+                        // Any rpcbind may answer, and none has a name.
+                        let is_empty = all.iter().all(|it| it.binding.program == PROGRAM);
+                        let origin = Origin { is_empty, ..origin_at(&[binder.binder]) };
+                        Ok(save(all, output)?.with_origin(&origin))
                     }
                 })?;
             }

@@ -1,13 +1,14 @@
 //! `backup`: saves the state of a running cluster as the files of an Apache ZooKeeper. `migrate`
 //! restores them, and Apache's server can start from them.
 
-use std::fs::File;
+use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, absolute};
 
 use bytes::Bytes;
 use commands::backup::{
-    BackupFlags, DataCopy, DataFlag, Summary, check_interrupt, fail_over, partial_directory,
+    BackupFlags, DataCopy, DataFlag, Origin, Summary, check_interrupt, fail_over,
+    partial_directory, sync_directory,
 };
 use commands::failure::Failure;
 use commands::system::{Contact, Operator, OverZab, System};
@@ -42,6 +43,7 @@ It includes znodes that only some clients may read, so its files are private.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES, mut_arg("file", |it| it.value_name("DIR").help(
     "The directory of the backup, which must not exist yet")))]
+#[command(mut_arg("replace", |it| it.hide(true)))]
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
@@ -60,15 +62,26 @@ pub struct Backup {
     operator: Operator,
 }
 
+/// The state of a cluster.
+struct Saved {
+    database: Database,
+    cluster: u64,
+    /// What it may lack.
+    warning: Option<String>,
+}
+
 impl Backup {
     /// Fetches the state, and writes it.
     pub fn run<S: System>(self) -> Result<(), Failure> {
         let target = &self.flags.file;
         self.flags.run(S::NAME, || {
+            if self.flags.replace {
+                return Err(io::Error::other("no directory is replaced. Name a new one"));
+            }
             if target.symlink_metadata().is_ok() {
                 return Err(io::Error::other("it exists already. Name a new directory"));
             }
-            let (database, warning) = self.read::<S>()?;
+            let Saved { database, cluster, warning } = self.read::<S>()?;
             let totals = database.totals();
             if totals.is_importing {
                 return Err(io::Error::other("the node has only a part of an import"));
@@ -77,21 +90,30 @@ impl Backup {
             let text = format!("{} znodes, up to zxid {:#x}", totals.znodes, totals.zxid);
             let summary =
                 Summary::new(text).with("znodes", totals.znodes).with("zxid", totals.zxid);
-            Ok(summary.warn(warning).saved_in(target))
+            // The same list of servers gives a cluster the same number again.
+            let origin = Origin {
+                progress: Some(totals.zxid as u64),
+                is_empty: totals.znodes <= Database::default().totals().znodes,
+                ..Origin::numbered(cluster)
+            };
+            Ok(summary.with_origin(&origin).warn(warning).saved_in(target))
         })
     }
 
-    /// Returns the state, and what it may lack.
-    fn read<S: System>(&self) -> io::Result<(Database, Option<String>)> {
+    fn read<S: System>(&self) -> io::Result<Saved> {
         if let Some(data) = &self.directory.data {
             let copy = DataCopy::of_log(data, S::NUMBER, &self.flags.file)?;
             let database = OverZab::<Database>::salvage(&copy, zab::Record::Commit)?;
-            return Ok((database, Some(copy.warning())));
+            let cluster = copy.owner()?.cluster;
+            return Ok(Saved { database, cluster, warning: Some(copy.warning()) });
         }
         let fetched = fail_over(&self.endpoints, |endpoint| {
-            fetch(&self.operator.contact::<S>(Some(endpoint.clone()))?).map_err(io::Error::other)
+            let contact = self.operator.contact::<S>(Some(endpoint.clone()))?;
+            let database = fetch(&contact).map_err(io::Error::other)?;
+            let cluster = contact.cluster().map_err(io::Error::other)?;
+            Ok(Saved { database, cluster, warning: None })
         });
-        Ok((fetched.map_err(DataFlag::suggest)?, None))
+        fetched.map_err(DataFlag::suggest)
     }
 }
 
@@ -143,9 +165,11 @@ fn save(database: &Database, target: &Path) -> io::Result<()> {
         let mut file = private::create(inner.join(name))?;
         file.write_all(&content).and_then(|()| file.sync_all())?;
     }
-    File::open(&inner)?.sync_all()?;
+    sync_directory(&inner)?;
+    sync_directory(partial.path())?;
     // This fails if a server or another backup has put a file there meanwhile.
-    node::atomic_file::rename(&File::open(&partial)?, partial.path(), target)
+    fs::rename(partial.path(), target)?;
+    sync_directory(parent)
 }
 
 /// Answers a question at the port for peers, if it is one for a backup.

@@ -53,8 +53,11 @@ fn scrape_backup(directory: &Path, prefix: &Path) -> Result<String> {
         "backup --continuous --repository=repository --admin=127.0.0.1:{admin} \
          --endpoints=127.0.0.1:{absent}"
     );
-    let mut backup = command(absolute(prefix)?.join("bin/synod-etcd"), &words);
-    let mut backup = backup.current_dir(directory).stderr(Stdio::null()).start()?;
+    let program = absolute(prefix)?.join("bin/synod-etcd");
+    let place = tempfile::tempdir_in(directory)?;
+    command(&program, "repository init repository").current_dir(&place).read()?;
+    let mut backup = command(&program, &words);
+    let mut backup = backup.current_dir(&place).stderr(Stdio::null()).start()?;
     backup.wait_for(TIMEOUT, || get_from(admin, "/metrics"))
 }
 

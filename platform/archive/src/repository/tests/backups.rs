@@ -151,6 +151,47 @@ fn a_clean_up_keeps_the_last_complete_backup_and_removes_uploads_that_were_given
 }
 
 #[test]
+fn room_is_made_of_expired_backups_but_never_of_the_last_intact_one() {
+    let (repository, memory) = repository(key(), 1000);
+    let random = &mut Random::new(1);
+    let backups = [0, 1, 2, 3].map(|it| store(&repository, &noise(random, 50), hour(it)).unwrap());
+    let full = memory.objects().clone();
+    let left = |keep| {
+        repository.make_room(keep, hour(100)).unwrap();
+        let usable = repository.catalog().unwrap().usable;
+        Vec::from_iter(usable.iter().map(|backup| backup.description.time))
+    };
+    assert_eq!(left(100 * HOUR), [0, 1, 2, 3].map(hour));
+    assert_eq!(left(98 * HOUR), [1, 2, 3].map(hour));
+    assert_eq!(left(HOUR), [hour(3)]);
+
+    *memory.objects() = full;
+    memory.objects().named.insert(format!("backups/{}/data", backups[3].name), Vec::new());
+    assert_eq!(left(HOUR), [2, 3].map(hour));
+    fetch(&repository, Some(hour(2))).unwrap();
+}
+
+#[test]
+fn the_directories_that_a_nas_adds_stay_and_stop_nothing() {
+    let top = tempfile::tempdir().unwrap();
+    let add = |directory: &str| {
+        let file = top.path().join(directory).join("index");
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(&file, "").unwrap();
+        file
+    };
+    add("@eaDir");
+    let location = Location::Directory(top.path().into());
+    let repository = Repository::init(&location, "queue", key()).unwrap();
+    let random = &mut Random::new(1);
+    let backups = [0, 5, 9].map(|it| store(&repository, &noise(random, 50), hour(it)).unwrap());
+    let added = [&format!("backups/{}/@eaDir", backups[0].name), "changes/#recycle"].map(add);
+    assert_eq!(repository.prune(HOUR, hour(9)).unwrap(), 1);
+    assert_eq!(repository.catalog().unwrap().usable, backups[1..]);
+    assert!(added.iter().all(|file| file.exists()));
+}
+
+#[test]
 fn a_backup_from_the_future_or_of_another_scope_never_becomes_the_last() {
     let (repository, memory) = repository(key(), 1000);
     store(&repository, b"future", hour(1_000_000)).unwrap();
@@ -181,8 +222,9 @@ fn a_directory_opens_only_with_its_system_and_its_key() {
     let path = top.path().join("new/repository");
     let location = Location::Directory(path.clone());
     let refusal = |system, key| Repository::open(&location, system, key).err().unwrap().to_string();
-    assert!(refusal("queue", key()).contains("no repository"));
-    let repository = Repository::open_or_create(&location, "queue", key()).unwrap();
+    assert!(refusal("queue", key()).contains("repository init"));
+    let repository = Repository::init(&location, "queue", key()).unwrap();
+    assert!(Repository::init(&location, "queue", Key::NONE).is_err());
     let backup = store(&repository, b"a secret", hour(0)).unwrap();
     let data = std::fs::read(path.join("backups").join(backup.name).join("data")).unwrap();
     assert!(!String::from_utf8_lossy(&data).contains("secret"));
@@ -195,7 +237,7 @@ fn a_directory_opens_only_with_its_system_and_its_key() {
     assert_eq!(fetch(&reopened, None).unwrap(), b"a secret");
 
     let occupied = Location::Directory(top.path().into());
-    assert!(Repository::open_or_create(&occupied, "queue", key()).is_err());
+    assert!(Repository::init(&occupied, "queue", key()).is_err());
     std::fs::remove_dir_all(&path).unwrap();
     assert!(store(&repository, b"unmounted", hour(1)).is_err());
     assert!(!path.exists());

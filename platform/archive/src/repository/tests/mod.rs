@@ -1,7 +1,9 @@
 //! Helpers for the tests of a repository in memory.
 
 mod backups;
+mod bucket;
 mod changes;
+mod owner;
 
 use std::collections::BTreeSet;
 use std::fs::File;

@@ -63,7 +63,7 @@ impl Runbook for BayouRunbook {
 fn create(shell: &Shell, start: &Start) -> Result<(), String> {
     let own = data(&start.node);
     match (start.founder(), &start.backup) {
-        (Some(0), Some(file)) => shell.run(&["restore", file, &own]),
+        (Some(0), Some(file)) => shell.run(&["restore", file, "--replace", &own]),
         (Some(0), None) => {
             shell.run(&["create", &own])?;
             shell.run(&["write", &own, SCHEMA])

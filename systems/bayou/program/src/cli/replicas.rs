@@ -72,15 +72,21 @@ pub struct Backup {
     /// The file to write. `import` adds its writes to any replica, and `restore` makes a primary
     #[arg(value_parser = path)]
     file: PathBuf,
+    /// Replace an earlier backup of this database with this name, which is then lost
+    #[arg(long)]
+    replace: bool,
     #[command(flatten)]
     target: Target,
 }
 
 #[derive(Args)]
 pub struct Restore {
-    /// A backup of any replica. Its tentative writes are committed, and the other replicas follow
-    /// the new primary when they meet it
+    /// A backup of any replica. Its tentative writes are committed
     file: PathBuf,
+    /// Replace the primary, because it is lost. The other replicas follow the new one when they meet
+    /// it, and so does the old primary if it still runs
+    #[arg(long, conflicts_with = "new_database")]
+    replace: bool,
     /// Found another database, which the old replicas cannot meet, such as a copy for tests
     #[arg(long)]
     new_database: bool,
@@ -190,6 +196,12 @@ impl Retire {
 impl Backup {
     pub fn run(self) -> Result<()> {
         let folder = self.target.open()?;
+        if !self.replace && self.file.symlink_metadata().is_ok() {
+            return Err(invalid(format!(
+                "{} exists already. Name a new file, or add --replace to lose that backup",
+                self.file.display()
+            )));
+        }
         let counts = synchronise::export(
             &folder,
             &self.file,
@@ -198,7 +210,9 @@ impl Backup {
             Extent::ALL,
             || Ok(None),
         )?;
-        let summary = describe(counts).worded(|it| format!("{} has {it}", self.file.display()));
+        let database = folder.with(|replica| Ok(replica.storage().identity.database))?;
+        let summary = describe(counts).with_origin(&backup::Origin::numbered(database));
+        let summary = summary.worded(|it| format!("{} has {it}", self.file.display()));
         Ok(summary.print("bayou", &self.file, self.target.json)?)
     }
 }
@@ -224,6 +238,12 @@ impl Restore {
             );
         }
         let is_new = self.new_database || has_other_sqlite;
+        if !is_new && !self.replace && !self.check {
+            return Err(invalid(
+                "the restored replica would depose the primary of its database. If that is lost, \
+                 add --replace. For an independent copy, add --new-database",
+            ));
+        }
         if is_new {
             header.identity = new_identity(header.identity.max_steps)?;
         }

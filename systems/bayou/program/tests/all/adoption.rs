@@ -34,7 +34,7 @@ fn a_file_in_use_is_adopted_with_its_rowids_and_counters() {
     check_adopted(&it);
 
     it.ok("p", &["backup", "backup"]);
-    it.ok("restored", &["restore", "backup"]);
+    it.ok("restored", &["restore", "backup", "--replace"]);
     it.ok("again", &["adopt", "a/committed.db"]);
     fs::remove_file(it.path("p/tentative.db")).unwrap();
     for replica in ["restored", "again", "p", "a"] {

@@ -19,7 +19,7 @@ fn lose(commits: &[&str]) -> Workspace {
     it.write("p", commits);
     it.send("p", "a");
     fs::remove_dir_all(it.path("p")).unwrap();
-    assert!(it.ok("p", &["restore", "nightly"]).contains("(primary)"));
+    assert!(it.ok("p", &["restore", "nightly", "--replace"]).contains("(primary)"));
     it
 }
 
@@ -146,7 +146,7 @@ fn a_file_for_the_new_primary_shows_the_old_one_no_copy() {
 fn a_replica_of_an_earlier_release_follows_a_restored_primary() {
     let it = Workspace::empty();
     it.copy(source("program/tests/samples/v1"), "a");
-    it.ok("p", &["restore", &source("program/tests/samples/v1.transfer")]);
+    it.ok("p", &["restore", &source("program/tests/samples/v1.transfer"), "--replace"]);
     it.write("a", &["INSERT INTO unscheduled VALUES ('offline')"]);
     it.settle();
     assert_eq!(it.rows("p", &["SELECT * FROM unscheduled"]), "offline");
@@ -228,7 +228,7 @@ fn a_lost_write_that_arrives_after_its_salvaged_correction_has_no_effect() {
     it.settle();
     it.open("a").invite(&it.path("b")).unwrap();
     fs::remove_dir_all(it.path("p")).unwrap();
-    it.ok("p", &["restore", "nightly"]);
+    it.ok("p", &["restore", "nightly", "--replace"]);
     let failed = it.ok("a", &["failed"]);
     it.ok("a", &["retry", failed.split(' ').next().unwrap(), &add("corrected")]);
     it.ok("a", &["truncate"]);
@@ -256,7 +256,7 @@ fn a_lost_write_does_not_run_beside_a_salvaged_retry_of_its_retry() {
         }
         it.ok("a", &["truncate"]);
         fs::remove_dir_all(it.path("p")).unwrap();
-        it.ok("p", &["restore", "nightly"]);
+        it.ok("p", &["restore", "nightly", "--replace"]);
         it.write("p", &[&add("x")]);
         assert!(it.ok("p", &["salvage", "a"]).contains("salvaged writes: 1"));
         it.ok("p", &["retry", "--all"]);
@@ -295,7 +295,9 @@ fn a_restore_and_its_server_warn_before_they_replace_the_primary() {
     it.ok("p", &["backup", "nightly"]);
     let warns = |text: String| text.contains("--new-database");
     assert!(!warns(it.ok("copy", &["restore", "nightly", "--new-database"])));
-    assert!(warns(it.ok("successor", &["restore", "nightly"])));
+    it.refuses("successor", &["restore", "nightly"], "would depose the primary");
+    assert!(!it.path("successor").exists());
+    assert!(warns(it.ok("successor", &["restore", "nightly", "--replace"])));
     assert!(warns(it.serve("successor", &[]).0.stop().stderr));
     assert!(!warns(it.serve("copy", &[]).0.stop().stderr));
 }
@@ -305,7 +307,7 @@ fn the_check_of_a_restored_primary_warns_and_writes_nothing() {
     let it = Workspace::with_writes(&[SCHEMA]);
     let restored = "what? #1 %41";
     it.ok("p", &["backup", "nightly"]);
-    it.ok(restored, &["restore", "nightly"]);
+    it.ok(restored, &["restore", "nightly", "--replace"]);
     let warns = |replica| it.ok(replica, &["config", "check", "--"]).contains("--new-database");
     let files = || {
         let paths = it.path(restored).read_dir().unwrap().map(|file| file.unwrap().path());
@@ -411,4 +413,12 @@ fn a_damaged_met_term_stops_a_promotion_before_it_changes_anything() {
         it.refuses("p", &["promote", "--force"], "delete it");
         assert_eq!(it.open("p").status().unwrap()["replica"], before);
     }
+}
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let it = Workspace::with_writes(&[SCHEMA]);
+    it.ok("other", &["create"]);
+    let [own, other] = ["p", "other"].map(|name| format!("--data {}", it.path(name).display()));
+    testkit::check_repository_refuses(env!("CARGO_BIN_EXE_synod-bayou"), &own, &other);
 }

@@ -309,16 +309,17 @@ fn a_backup_founds_a_new_database() {
     it.ok("a", &["backup", "backup"]);
     it.refuses("a", &["export", "backup", "--summary"], "is a backup");
     it.refuses("p", &["invite", "backup"], "is a backup");
-    it.ok("a", &["backup", "backup"]);
+    it.refuses("a", &["backup", "backup"], "--replace");
+    it.ok("a", &["backup", "backup", "--replace"]);
     let bytes = fs::read(it.path("backup")).unwrap();
     fs::write(it.path("cut"), &bytes[..bytes.len() - 20]).unwrap();
-    it.refuses("new", &["restore", "cut"], "ends early");
+    it.refuses("new", &["restore", "cut", "--replace"], "ends early");
     it.refuses("new", &["restore", "cut", "--check"], "ends early");
     assert!(it.ok("new", &["restore", "backup", "--check"]).contains("intact"));
     assert!(it.ok("new", &["restore", "backup", "--new-database"]).contains("(primary)"));
     it.reserve("new", "Design");
     assert_eq!(it.rows("new", &[MEETINGS, "--committed"]), "10:Budget 11:Design");
-    it.refuses("new", &["backup", "backup"], "no transfer of this database");
+    it.refuses("new", &["backup", "backup", "--replace"], "no transfer of this database");
     it.refuses("new", &["import", "backup"], "different databases");
 }
 

@@ -176,7 +176,7 @@ fn a_reused_key_is_undone_and_outlasts_snapshots_and_restores() {
     it.ok("p", &["truncate"]);
     assert!(it.carry("p", "b").contains("no longer names the row"));
     it.ok("b", &["backup", "backup"]);
-    assert!(it.ok("restored", &["restore", "backup"]).contains("failed     1:"));
+    assert!(it.ok("restored", &["restore", "backup", "--replace"]).contains("failed     1:"));
     for replica in ["b", "restored"] {
         assert_eq!(it.rows(replica, &[ALL]), "ann:old bob:new");
     }

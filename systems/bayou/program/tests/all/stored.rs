@@ -24,7 +24,7 @@ fn a_replica_a_session_and_a_backup_of_format_1_are_read() {
     it.refuses("old", &["read", MEETINGS, "--committed", "--session=session"], "read-your-writes");
     fs::remove_file(it.path("old/tentative.db")).unwrap();
     assert_eq!(it.rows("old", &[MEETINGS]), "10:Board 11:Budget");
-    it.ok("new", &["restore", &source("program/tests/samples/v1.transfer")]);
+    it.ok("new", &["restore", &source("program/tests/samples/v1.transfer"), "--replace"]);
     assert_eq!(it.rows("new", &[MEETINGS, "--committed"]), "10:Board 11:Budget");
 }
 
@@ -45,7 +45,7 @@ fn a_session_of_format_2_remembers_which_keys_it_has_read() {
 fn writes_of_format_1_keep_their_effects_and_their_failures_are_shown() {
     // A dropped table has deleted its children, a deletion has hit another row, and 5@r0.2 failed.
     let it = Workspace::empty();
-    it.ok("p", &["restore", &source("program/tests/samples/v1-conflicts.transfer")]);
+    it.ok("p", &["restore", &source("program/tests/samples/v1-conflicts.transfer"), "--replace"]);
     assert_eq!(it.rows("p", &[NOTES_AND_POSTS]), "draft:0");
     for _ in 0..2 {
         assert!(it.ok("p", &["status"]).contains("failed     1: 5@r0.2"));
@@ -58,11 +58,12 @@ fn writes_of_format_1_keep_their_effects_and_their_failures_are_shown() {
 fn a_backup_of_format_2_is_read() {
     // It has the same writes after a snapshot, and further ones with premises.
     let it = Workspace::empty();
-    let status = it.ok("p", &["restore", &source("program/tests/samples/v2.transfer")]);
+    let status =
+        it.ok("p", &["restore", &source("program/tests/samples/v2.transfer"), "--replace"]);
     assert!(status.contains("failed     7:"), "{status}");
     assert_eq!(it.rows("p", &[NOTES_AND_POSTS]), "contract:1 draft:1");
     // An update and a reference miss a row that has moved.
-    it.ok("q", &["restore", &source("program/tests/samples/v2-moves.transfer")]);
+    it.ok("q", &["restore", &source("program/tests/samples/v2-moves.transfer"), "--replace"]);
     assert_eq!(it.rows("q", &[NOTES_AND_POSTS]), "contract:0 draft:0");
 }
 
@@ -70,7 +71,8 @@ fn a_backup_of_format_2_is_read() {
 fn a_backup_of_format_3_is_read() {
     // One deletion names a key that a query has computed, and one a key that an update has set.
     let it = Workspace::empty();
-    let status = it.ok("p", &["restore", &source("program/tests/samples/v3.transfer")]);
+    let status =
+        it.ok("p", &["restore", &source("program/tests/samples/v3.transfer"), "--replace"]);
     assert!(status.contains("failed     3:"), "{status}");
     assert_eq!(it.rows("p", &["SELECT * FROM notes"]), "1:old 2:contract 4:draft 7:letter");
 }
@@ -79,7 +81,8 @@ fn a_backup_of_format_3_is_read() {
 fn a_backup_of_format_4_is_read() {
     // Two deletions name keys that a query has given. The second key has gone to another row.
     let it = Workspace::empty();
-    let status = it.ok("p", &["restore", &source("program/tests/samples/v4.transfer")]);
+    let status =
+        it.ok("p", &["restore", &source("program/tests/samples/v4.transfer"), "--replace"]);
     assert!(status.contains("failed     1:"), "{status}");
     assert_eq!(it.rows("p", &["SELECT * FROM ranks"]), "2:b 3:c");
 }
@@ -88,7 +91,7 @@ fn a_backup_of_format_4_is_read() {
 fn a_log_of_format_5_and_its_backup_keep_the_digests_of_truncated_commits() {
     let it = Workspace::empty();
     it.copy(source("program/tests/samples/v5"), "old");
-    it.ok("new", &["restore", &source("program/tests/samples/v4-digests.transfer")]);
+    it.ok("new", &["restore", &source("program/tests/samples/v4-digests.transfer"), "--replace"]);
     it.ok("empty", &["create"]);
     for replica in ["old", "new"] {
         assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "kept");
@@ -100,9 +103,9 @@ fn a_log_of_format_5_and_its_backup_keep_the_digests_of_truncated_commits() {
 fn writes_of_format_4_hit_a_reused_key_and_column_name_and_those_of_format_5_fail() {
     // All three samples have the same two tentative updates. The log has format 6.
     let it = Workspace::empty();
-    it.ok("v4", &["restore", &source("program/tests/samples/v4-reuse.transfer")]);
+    it.ok("v4", &["restore", &source("program/tests/samples/v4-reuse.transfer"), "--replace"]);
     assert_eq!(it.rows("v4", &["SELECT * FROM users"]), "bob:hit:x:hit");
-    it.ok("v5", &["restore", &source("program/tests/samples/v5.transfer")]);
+    it.ok("v5", &["restore", &source("program/tests/samples/v5.transfer"), "--replace"]);
     it.copy(source("program/tests/samples/v6"), "v6");
     for replica in ["v5", "v6"] {
         assert_eq!(it.rows(replica, &["SELECT * FROM users"]), "bob:new:x:NULL");
@@ -115,9 +118,9 @@ fn writes_of_format_5_hit_a_reused_value_and_a_swapped_table_and_those_of_format
     // All three samples have the same two tentative updates. The log has format 7.
     let notes = "SELECT users.note, a.note FROM users, a";
     let it = Workspace::empty();
-    it.ok("v5", &["restore", &source("program/tests/samples/v5-lookups.transfer")]);
+    it.ok("v5", &["restore", &source("program/tests/samples/v5-lookups.transfer"), "--replace"]);
     assert_eq!(it.rows("v5", &[notes]), "hit:hit");
-    it.ok("v6", &["restore", &source("program/tests/samples/v6.transfer")]);
+    it.ok("v6", &["restore", &source("program/tests/samples/v6.transfer"), "--replace"]);
     it.copy(source("program/tests/samples/v7"), "v7");
     for replica in ["v6", "v7"] {
         assert_eq!(it.rows(replica, &[notes]), "new:b");
@@ -141,7 +144,7 @@ fn a_write_of_format_6_does_not_trust_the_values_that_older_writes_may_have_reus
 fn writes_of_format_6_have_no_clock_and_no_mathematical_functions() {
     // Two insertions have failed in triggers. The same ones work as new writes.
     let it = Workspace::empty();
-    it.ok("p", &["restore", &source("program/tests/samples/v6-functions.transfer")]);
+    it.ok("p", &["restore", &source("program/tests/samples/v6-functions.transfer"), "--replace"]);
     let failed = it.ok("p", &["failed"]);
     assert!(failed.contains("no such function: floor") && failed.contains("clock"), "{failed}");
     it.ok("p", &["retry", "--all"]);
@@ -152,7 +155,7 @@ fn writes_of_format_6_have_no_clock_and_no_mathematical_functions() {
 fn writes_of_format_7_keep_their_times_and_random_values() {
     // The primary has moved, and a write is retried. The log has format 8.
     let it = Workspace::empty();
-    it.ok("v7", &["restore", &source("program/tests/samples/v7.transfer")]);
+    it.ok("v7", &["restore", &source("program/tests/samples/v7.transfer"), "--replace"]);
     it.copy(source("program/tests/samples/v8"), "v8");
     let expected = fs::read_to_string(source("program/tests/samples/v7.rows")).unwrap();
     for replica in ["v7", "v8"] {
@@ -164,7 +167,7 @@ fn writes_of_format_7_keep_their_times_and_random_values() {
 #[test]
 fn a_write_of_format_7_fails_for_the_steps_of_a_full_text_index() {
     let it = Workspace::empty();
-    it.ok("p", &["restore", &source("program/tests/samples/v7-steps.transfer")]);
+    it.ok("p", &["restore", &source("program/tests/samples/v7-steps.transfer"), "--replace"]);
     assert!(it.ok("p", &["failed"]).contains("interrupted"));
 }
 
@@ -172,7 +175,7 @@ fn a_write_of_format_7_fails_for_the_steps_of_a_full_text_index() {
 fn a_write_of_format_8_keeps_the_write_that_it_has_salvaged() {
     // It is tentative. The log has format 9.
     let it = Workspace::empty();
-    it.ok("v8", &["restore", &source("program/tests/samples/v8.transfer")]);
+    it.ok("v8", &["restore", &source("program/tests/samples/v8.transfer"), "--replace"]);
     it.copy(source("program/tests/samples/v9"), "v9");
     for replica in ["v8", "v9"] {
         it.ok(replica, &["retry", "--all"]);
@@ -184,9 +187,9 @@ fn a_write_of_format_8_keeps_the_write_that_it_has_salvaged() {
 fn a_write_of_format_8_may_use_both_kinds_of_index_and_one_of_format_9_fails() {
     // All three samples have the same tentative insertion, and triggers that reach both indexes.
     let it = Workspace::empty();
-    it.ok("v8", &["restore", &source("program/tests/samples/v8-indexes.transfer")]);
+    it.ok("v8", &["restore", &source("program/tests/samples/v8-indexes.transfer"), "--replace"]);
     assert_eq!(it.rows("v8", &["SELECT search.text FROM search('fox'), bare('fox')"]), "fox");
-    it.ok("v9", &["restore", &source("program/tests/samples/v9.transfer")]);
+    it.ok("v9", &["restore", &source("program/tests/samples/v9.transfer"), "--replace"]);
     it.copy(source("program/tests/samples/v10"), "v10");
     for replica in ["v9", "v10"] {
         assert!(it.ok(replica, &["failed"]).contains("contentless_delete"));
@@ -198,7 +201,7 @@ fn an_adopted_database_with_its_format_in_its_application_id_keeps_its_user_vers
     // Its primary has adopted the first note. The second one is tentative.
     let it = Workspace::empty();
     it.copy(source("program/tests/samples/v10-adopted"), "old");
-    it.ok("new", &["restore", &source("program/tests/samples/v9-adopted.transfer")]);
+    it.ok("new", &["restore", &source("program/tests/samples/v9-adopted.transfer"), "--replace"]);
     for replica in ["old", "new"] {
         it.write(replica, &["INSERT INTO notes (text) VALUES ('later')"]);
         assert_eq!(it.rows(replica, &["SELECT text FROM notes"]), "adopted offline later");
@@ -214,7 +217,7 @@ fn a_replica_of_format_11_and_its_backup_keep_their_horizon() {
     // A deletion from before the horizon is tentative, and another row has got its key.
     let it = Workspace::empty();
     it.copy(source("program/tests/samples/v11"), "old");
-    it.ok("new", &["restore", &source("program/tests/samples/v10.transfer")]);
+    it.ok("new", &["restore", &source("program/tests/samples/v10.transfer"), "--replace"]);
     for replica in ["old", "new"] {
         assert_eq!(it.rows(replica, &["SELECT * FROM notes"]), "1:contract");
         assert!(it.ok(replica, &["failed"]).contains("are forgotten"));

@@ -14,7 +14,8 @@ use tokio_rustls::rustls::ClientConfig;
 
 use crate::messages::chunks::RowReader;
 use crate::messages::responses::mismatch;
-use crate::messages::{calls, responses};
+use crate::messages::{GET_DATABASE, calls, responses};
+use crate::wire::Reader;
 use connection::{CONNECT_TIMEOUT, Connection};
 
 /// The bytes after which a page ends. Ending it discards up to a window of 2 MiB that is in flight.
@@ -116,6 +117,18 @@ impl Client {
             Request::MutateRows { table, entries } => self.mutate(table, entries, deadline).await,
             request => Ok(self.call_and_decode(&request, deadline).await?.0),
         }
+    }
+
+    /// Returns the number that tells the database from all others, unless the server has none.
+    pub async fn database(&self) -> Result<Option<u64>, Error> {
+        let mut received = Received::Messages(Vec::new());
+        match self.attempt(GET_DATABASE, &Bytes::new(), self.deadline(), &mut received).await {
+            Err(error) if error.code == Code::Unimplemented => return Ok(None),
+            result => result?,
+        };
+        let Received::Messages(messages) = received else { return Err(mismatch()) };
+        let field = Reader::new(messages.first().ok_or_else(mismatch)?).find(1)?;
+        field.map(|it| it.int().map(i64::cast_unsigned)).transpose()
     }
 
     /// Returns all rows of a read.

@@ -26,8 +26,10 @@ pub const ADMIN: &str = "/google.bigtable.admin.v2.BigtableTableAdmin/";
 pub const INSTANCES: &str = "/google.bigtable.admin.v2.BigtableInstanceAdmin/";
 /// The path of the methods for long-running operations.
 pub const OPERATIONS: &str = "/google.longrunning.Operations/";
-/// The path of the method that only Synod has.
+/// The path of the methods that only Synod has.
 pub const OWN: &str = "/synod.bigtable.v1.Tables/";
+/// The method whose response has the number of the database, as the `int64` with the number 1.
+pub const GET_DATABASE: &str = "/synod.bigtable.v1.Tables/GetDatabase";
 /// The instance that stands for all of them in `ListTables`.
 pub const ALL_INSTANCES: &str = "projects/-/instances/-";
 

@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout};
 
 use super::responder::Responder;
 use super::{ARRIVAL_TIMEOUT, SMALL_PAGE_BYTES, Shared, headers, procedures};
+use crate::messages::GET_DATABASE;
 use crate::messages::calls::{Call, decoder};
 use crate::messages::chunks::write_chunks;
 use crate::messages::responses::{Shape, mismatch};
@@ -69,6 +70,11 @@ async fn execute(
     out: &mut Responder,
 ) -> Result<(), Error> {
     headers::authenticate(&head.headers, shared.token.as_ref())?;
+    if head.uri.path() == GET_DATABASE
+        && let Some(number) = shared.store.number()
+    {
+        return out.send(vec![encode(|out| out.int(1, number.cast_signed()))]).await;
+    }
     let (decode, has_gzip) = (decoder(head.uri.path())?, headers::has_gzip(&head.headers)?);
     let late = |_| Error::not_executed("The message of the call has not arrived in time.");
     let received = timeout(ARRIVAL_TIMEOUT, receive(shared, body, has_gzip));

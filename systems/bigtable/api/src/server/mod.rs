@@ -36,6 +36,11 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(60);
 pub trait Store: Send + Sync + 'static {
     /// Executes a request. The future is dropped if the client gives up.
     fn execute(&self, request: Request) -> impl Future<Output = Result<Response, Error>> + Send;
+
+    /// Returns the number that tells its database from all others, if it has one.
+    fn database(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// The settings of a [`Server`].
@@ -70,11 +75,16 @@ type Execution<'a> = Pin<Box<dyn Future<Output = Result<Response, Error>> + Send
 /// A store without its type, so that the server is compiled once.
 trait ErasedStore: Send + Sync {
     fn start(&self, request: Request) -> Execution<'_>;
+    fn number(&self) -> Option<u64>;
 }
 
 impl<S: Store> ErasedStore for S {
     fn start(&self, request: Request) -> Execution<'_> {
         Box::pin(self.execute(request))
+    }
+
+    fn number(&self) -> Option<u64> {
+        self.database()
     }
 }
 

@@ -2,6 +2,7 @@
 //! ordinary clients.
 
 pub mod file;
+mod instant;
 mod pages;
 mod plan;
 mod restore;

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use bigtable_api::Client;
 use bigtable_rows::{Name, Read, Request, Response, RowSet, limits};
-use commands::backup::{BackupFlags, Output, Summary, check_interrupt};
+use commands::backup::{BackupFlags, Origin, Output, Summary, check_interrupt};
 use commands::failure::Failure;
 use commands::program::runtime;
 use gfs_beside::address;
 
 use super::file::{self, Entry, FORMAT};
+use super::instant::Digests;
 use super::{PATIENCE, USUAL_ADDRESS, pages};
 use crate::login::Login;
 use crate::operator::find_table;
@@ -19,11 +20,16 @@ const NO_DIRECTORY: &str = "a tablet server stores nothing, and any one that run
     tables. If GFS has lost its majority, save the --root with `synod-gfs backup FILE --data DIR \
     --path /bigtable`, restore that, and start a server on it with --recover";
 
+const TORN: &str = "the tables of Percolator have changed meanwhile, so it could have half of a \
+    transaction. Stop their writers and workers. Or save the --root in GFS, which shows one instant \
+    while they go on: `synod-gfs backup FILE --path /bigtable`";
+
 /// The arguments of `backup`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 The cluster goes on meanwhile. The backup has each row as it was at some moment during the backup,
-with all its versions. Different rows may be from different moments.
+with all its versions. Different rows may be from different moments, except in the tables of
+Percolator: the backup fails if they change meanwhile.
 
   synod-bigtable backup monday.backup
   synod-bigtable restore monday.backup --endpoints 10.0.0.1:8086")]
@@ -49,6 +55,7 @@ struct Saving<'a> {
     client: &'a Client,
     output: &'a mut Output,
     rows: usize,
+    digests: Digests,
 }
 
 impl Backup {
@@ -62,11 +69,14 @@ impl Backup {
     async fn save(&self, output: &mut Output) -> io::Result<Summary> {
         let client = &self.login.connect(&self.endpoints, PATIENCE).await?;
         let names = self.choose(client).await?;
-        let mut saving = Saving { client, output, rows: 0 };
+        let mut saving = Saving { client, output, rows: 0, digests: Digests::default() };
         for name in &names {
             saving.add_table(name).await?;
         }
-        let mut summary = file::describe(names.len(), saving.rows);
+        saving.check_instant(self.choose(client).await? == names).await?;
+        let origin = client.database().await.map_err(io::Error::other)?.map(Origin::numbered);
+        let mut summary =
+            file::describe(names.len(), saving.rows).with_origin(&origin.unwrap_or_default());
         let file = self.flags.file.display();
         summary.text =
             format!("{file} is complete. Tables: {}. Rows: {}.", names.len(), saving.rows);
@@ -103,6 +113,7 @@ impl Saving<'_> {
             let page = pages::next(self.client, &schema, &read).await.map_err(io::Error::other)?;
             has_more = read.advance(&page);
             self.rows += page.rows.len();
+            self.digests.add(name, &schema, &page.rows);
             Entry::Rows(page.rows).write(self.output)?;
         }
         // The rows could have cells of a family that the saved schema lacks.
@@ -110,6 +121,26 @@ impl Saving<'_> {
             true => Ok(()),
             false => Err(io::Error::other(format!("the schema of {name} has changed. Try again"))),
         }
+    }
+
+    /// Reads the tables with transactions again, and fails unless they are as they were saved.
+    async fn check_instant(&self, has_same_tables: bool) -> io::Result<()> {
+        let mut again = Digests::default();
+        for (name, schema) in self.digests.tables() {
+            let mut read = Read::new(name.clone(), RowSet::all());
+            let mut has_more = true;
+            while has_more {
+                check_interrupt()?;
+                let page = pages::next(self.client, schema, &read).await;
+                let page = page.map_err(io::Error::other)?;
+                has_more = read.advance(&page);
+                again.add(name, schema, &page.rows);
+            }
+            if !has_same_tables || !again.agrees_with(&self.digests, name) {
+                return Err(io::Error::other(TORN));
+            }
+        }
+        Ok(())
     }
 }
 

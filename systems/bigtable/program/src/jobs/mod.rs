@@ -177,6 +177,11 @@ impl Jobs {
         counted.await.unwrap_or_else(|_| Err(reason_for_stop().unwrap_or_default().into()))
     }
 
+    /// Returns the number of the database, once it is open.
+    pub fn database(&self) -> Option<u64> {
+        lock(&self.0.database).identity().map(|identity| identity.database)
+    }
+
     /// Stops the node, and makes the program fail with this reason.
     pub fn refuse(&self, reason: String) {
         self.0.stop(reason);

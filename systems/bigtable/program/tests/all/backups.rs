@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::process::Command;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 
 use bigtable_api::{MemoryStore, Options, Server, Store};
 use bigtable_rows::{
@@ -78,6 +78,7 @@ fn a_backup_recreates_its_tables_in_another_database() {
     run(&["backup", &other, &from, "--tables=sample"]).unwrap();
 
     target.create(&[]);
+    testkit::check_repository_refuses(PROGRAM, &from, &into.replace("into", "from"));
     target.write(&values(50, 2));
     assert!(run(&["restore", &one, &into]).unwrap_err().contains("--replace"));
     let whole = fs::read(&one).unwrap();
@@ -152,6 +153,56 @@ fn a_restore_that_fails_leaves_the_table_that_it_should_replace() {
     assert_eq!(found, Ok(Response::Table(schema)));
     let listed = caller.execute(Request::ListTables { prefix: "".into() });
     assert_eq!(listed, Ok(Response::Tables(vec![SAMPLE_TABLE.into()])));
+}
+
+/// Tables in which a row changes after each read, while that is switched on.
+#[derive(Clone, Default)]
+struct BusyStore {
+    tables: MemoryStore,
+    writes: Arc<Mutex<Option<i64>>>,
+}
+
+impl Store for BusyStore {
+    async fn execute(&self, request: Request) -> Result<Response, Error> {
+        let (table, is_read) = (request.table().clone(), matches!(request, Request::ReadRows(_)));
+        let response = self.tables.execute(request).await;
+        let count = self.writes.lock().unwrap().as_mut().map(|count| {
+            *count += 1;
+            *count
+        });
+        if is_read && let Some(count) = count {
+            let mutations = vec![Mutation::set("data", "q", count * 1000, "")];
+            let entries = vec![RowMutation { key: "oracle".into(), mutations }];
+            self.tables.execute(Request::MutateRows { table, entries }).await?;
+        }
+        response
+    }
+}
+
+#[test]
+fn a_backup_fails_if_a_table_with_transactions_changes_meanwhile() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = BusyStore::default();
+    let address = serve(store.clone());
+    let tables = [
+        ("accounts", &["data", "lock", "write"][..]),
+        ("pages", &["data"]),
+        ("percolator-oracle", &["data"]),
+    ];
+    for (id, families) in tables {
+        let table = format!("projects/p/instances/i/tables/{id}").into();
+        let schema = Schema::with_families(families).unwrap();
+        Caller::new(&address).create_table(Request::CreateTable { table, schema, splits: vec![] });
+    }
+    let back_up = |name: &str, tables: &str| {
+        let file = folder.path().join(name).display().to_string();
+        run(&["backup", &file, "--from", &address, "--tables", tables])
+    };
+    back_up("calm", "accounts,pages").unwrap();
+    *store.writes.lock().unwrap() = Some(0);
+    back_up("plain", "pages,percolator-oracle").unwrap();
+    assert!(back_up("torn", "accounts,pages").unwrap_err().contains("half of a transaction"));
+    assert!(!folder.path().join("torn").exists());
 }
 
 /// Tables whose clock stands at 0.

@@ -11,7 +11,9 @@ use coda::interface::{Cursor, Query, Reply};
 use coda::object::{Link, Object, Piece};
 use coda::transaction::{Change, Identity, PART_BYTES, Transaction};
 use coda::version::{ClientId, Id, VersionVector};
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary};
+use commands::backup::{
+    BackupFlags, DataCopy, DataFlag, Input, Origin, Output, RestoreFlags, Summary,
+};
 use commands::failure::Failure;
 use commands::system::{OverRaft, System};
 use protocols_order::raft;
@@ -45,7 +47,7 @@ pub struct Restore {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
-        self.flags.save_or_replace(&FORMAT, |output| match &self.source.data {
+        self.flags.save(&FORMAT, |output| match &self.source.data {
             Some(data) => self.read(data, output),
             None => self.fetch(output),
         })
@@ -60,12 +62,8 @@ impl Backup {
         let objects = snapshot(&remote, identity).map_err(io::Error::other)?;
         let gone = "a file has been replaced ten minutes ago, or GFS has lost it: try again";
         let ask = |query| remote.call(Operation::Read(query));
-        save(
-            &objects,
-            ask,
-            |piece| Ok(remote.download(identity.volume, piece)?.ok_or(gone)?),
-            output,
-        )
+        let download = |piece| Ok(remote.download(identity.volume, piece)?.ok_or(gone)?);
+        Ok(save(&objects, ask, download, output)?.with_origin(&Origin::numbered(identity.volume)))
     }
 
     fn read(&self, data: &Path, output: &mut Output) -> io::Result<Summary> {
@@ -93,8 +91,8 @@ impl Backup {
             }
             Ok(recipe.assemble(piece, &bytes).ok_or(gone)?.into())
         };
-        Ok(save(&objects, |query| Ok(volume.query(&query)), download, output)?
-            .warn([copy.warning()]))
+        let summary = save(&objects, |query| Ok(volume.query(&query)), download, output)?;
+        Ok(summary.with_origin(&Origin::numbered(volume.number())).warn([copy.warning()]))
     }
 }
 

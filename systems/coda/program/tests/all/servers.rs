@@ -14,9 +14,9 @@ fn a_client_needs_the_token_the_authority_and_a_certificate() {
     let tls = ["--trusted-ca-file", &certificate, "--cert-file", &certificate, "--key-file", &key];
     let site = Site::prepared(1, &tls, |_| {});
     site.fails(&format!("coda backup file {}", tls[..2].join(" ")), "it demands a certificate");
-    let backup = format!("coda backup file {}", tls.join(" "));
+    let backup = format!("coda backup file --replace {}", tls.join(" "));
     assert_eq!(site.shell(&backup), "saved 1 objects with 0 bytes");
-    site.fails("coda backup file", "it needs TLS");
+    site.fails("coda backup plain", "it needs TLS");
     site.fails(
         &format!("echo another secret token > other; {backup} --token-file other"),
         "another token",
@@ -54,4 +54,13 @@ fn a_trace_follows_an_upload_towards_gfs() {
         site.try_shell(&format!("coda {bench}"));
         collector.find("Upload", ("name", "request to GFS"))
     });
+}
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let sites = [(); 2].map(|()| Site::new(1));
+    let [own, other] = sites.each_ref().map(|it| {
+        format!("--servers {} --token-file {}", it.servers.endpoint(0), it.path("token").display())
+    });
+    testkit::check_repository_refuses(PROGRAM, &own, &other);
 }

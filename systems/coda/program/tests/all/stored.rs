@@ -132,7 +132,8 @@ fn the_kept_backup_is_restored_whole_or_not_at_all() {
         "restored 5 objects with 14 bytes\nsaved 5 objects with 14 bytes"
     );
     site.fails("echo text > notes; coda backup notes", "is no backup");
-    site.shell("coda backup short");
+    site.fails("coda backup short", "--replace");
+    site.shell("coda backup short --replace");
     site.fails("coda restore again", "the volume has files");
 
     site.servers.kill(0);

@@ -3,7 +3,7 @@
 use std::io;
 
 use bytes::Bytes;
-use commands::backup::Summary;
+use commands::backup::{Origin, Summary};
 
 use super::file::{Destination, Label, Record};
 
@@ -15,6 +15,8 @@ pub struct Contents {
     /// The siblings that the file or the cluster cannot hold.
     pub lost_siblings: u64,
     pub warnings: Vec<String>,
+    /// The number of a leaderless cluster. A consistent one is named by its feed.
+    pub cluster: Option<String>,
 }
 
 impl Contents {
@@ -59,7 +61,7 @@ impl Contents {
     }
 
     pub fn describe(&self) -> Summary {
-        let Contents { keys, users, lost_siblings, warnings } = self;
+        let Contents { keys, users, lost_siblings, warnings, cluster } = self;
         let mut warnings = warnings.clone();
         if *lost_siblings > 0 {
             warnings.push(format!(
@@ -67,10 +69,14 @@ impl Contents {
                  own backups can hold them. Each key has the value that GET returns"
             ));
         }
-        let summary = match users {
+        let mut summary = match users {
             0 => Summary::new(format!("{keys} keys")),
             _ => Summary::new(format!("{keys} keys and {users} users")).with("users", *users),
         };
+        if cluster.is_some() {
+            let origin = Origin { cluster: cluster.clone(), progress: None, is_empty: *keys == 0 };
+            summary = summary.with_origin(&origin);
+        }
         summary.with("keys", *keys).warn(warnings)
     }
 }

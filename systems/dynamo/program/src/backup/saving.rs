@@ -53,7 +53,8 @@ pub async fn save(
 ) -> io::Result<Contents> {
     let mut links = connect(login, endpoint, CONNECTIONS).await?;
     let mut contents = if !is_consistent(&mut links[0]).await? {
-        save_by_scan(&mut links, false, file).await?
+        let cluster = cluster_number(&mut links[0]).await?;
+        Contents { cluster, ..save_by_scan(&mut links, false, file).await? }
     } else if let Some(page) = ask_if_allowed(&mut links[0], SNAPSHOT).await? {
         save_snapshot(&mut links[0], page, file).await?
     } else {
@@ -64,6 +65,16 @@ pub async fn save(
     let users = users::read(&mut links[0], &mut contents.warnings).await?;
     contents.put_users(file, &users)?;
     Ok(contents)
+}
+
+/// Returns the number of the cluster, unless the node or the user's rights hide it.
+async fn cluster_number(link: &mut Link) -> io::Result<Option<String>> {
+    let info = match ask_if_allowed(link, &[b"INFO", b"replication"]).await? {
+        Some(Reply::Bulk(info)) => info,
+        _ => return Ok(None),
+    };
+    let info = String::from_utf8_lossy(&info);
+    Ok(info.lines().find_map(|line| line.strip_prefix("synod_cluster:")).map(String::from))
 }
 
 /// Saves the keys of one moment, given their first page.

@@ -57,6 +57,7 @@ pub struct Front {
     pub(super) started: Instant,
     /// A random name of this start.
     pub(super) run_id: String,
+    pub(super) cluster_number: u64,
     pub(super) registry: Arc<Registry>,
     pub(super) hub: Arc<Hub>,
     pub(super) sentinel: Sentinel,
@@ -96,6 +97,7 @@ impl Front {
             settings: Mutex::default(),
             started: Instant::now(),
             run_id: super::acl::user::random_digits(RUN_ID_DIGITS),
+            cluster_number: config.cluster,
             registry,
             denials: Mutex::default(),
             statistics: Mutex::default(),

@@ -48,6 +48,7 @@ fn a_state_from_a_repository_is_never_mixed_with_later_keys() {
             |verb| crate::run(&[verb, &place, &format!("--endpoints=127.0.0.1:{}", node.port)]);
         let mut client = node.connect();
         client.expect(&[("set earlier x", "OK")]);
+        assert_eq!(crate::run(&["repository", "init", &place["--repository=".len()..]]).0, 0);
         assert_eq!(run("backup").0, 0);
 
         client.expect(&[("flushall", "OK")]);

@@ -252,3 +252,13 @@ fn the_first_start_warns_of_a_limit_that_was_chosen_for_release_3() {
     assert!(printed.contains("release 3"), "{printed}");
     testkit::Running::spawn(crate::PROGRAM, &arguments.map(String::from)).wait_for("release 3");
 }
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let consistent =
+        || testkit::Cluster::prepared(crate::PROGRAM, 1, crate::interchange::CONSISTENT, |_| {});
+    for nodes in [[(); 2].map(|()| crate::cluster(1, &[])), [(); 2].map(|()| consistent())] {
+        let [own, other] = nodes.each_ref().map(|it| format!("--endpoints {}", it.endpoint(0)));
+        testkit::check_repository_refuses(crate::PROGRAM, &own, &other);
+    }
+}

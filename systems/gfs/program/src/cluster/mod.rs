@@ -160,6 +160,11 @@ impl FileSystem {
         self.adopt_removal(self.0.links.adopt(question)?)
     }
 
+    /// Returns the number of the cluster.
+    pub fn cluster(&self) -> u64 {
+        self.0.config.cluster
+    }
+
     /// Returns the number of this node.
     pub fn me(&self) -> NodeId {
         self.0.config.me

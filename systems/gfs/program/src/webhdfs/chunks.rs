@@ -76,7 +76,9 @@ pub async fn servers(call: &Call) -> Result<Response> {
         })
     };
     let servers = call.files.servers().await?;
-    Ok(response::json(&json!({ "Servers": Vec::from_iter(servers.iter().map(server)) })))
+    let servers = Vec::from_iter(servers.iter().map(server));
+    let cluster = format!("{:016x}", call.files.cluster());
+    Ok(response::json(&json!({ "Cluster": cluster, "Servers": servers })))
 }
 
 pub async fn drain(call: &Call, node: NodeId, drains: bool) -> Result<Response> {

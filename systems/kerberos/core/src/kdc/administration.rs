@@ -55,11 +55,17 @@ impl Task {
     }
 
     pub fn is_change(&self) -> bool {
-        use Request::{Backup, BackupInstant, CheckUpgraded, Describe, Export, List};
+        use Request::{Backup, BackupInstant, CheckUpgraded, Describe, Export, Identify, List};
         !matches!(
             self,
             Task::Admin(
-                Describe(_) | Export(_) | List(_) | Backup(_) | BackupInstant(_) | CheckUpgraded
+                Describe(_)
+                    | Export(_)
+                    | List(_)
+                    | Backup(_)
+                    | BackupInstant(_)
+                    | CheckUpgraded
+                    | Identify
             )
         )
     }
@@ -72,6 +78,7 @@ impl Task {
             Task::Admin(Request::Remove(_)) => "remove",
             Task::Admin(Request::Unlock(_)) => "unlock",
             Task::Admin(Request::Describe(_) | Request::CheckUpgraded) => "describe",
+            Task::Admin(Request::Identify) => "identify",
             Task::Admin(Request::Export(_)) => "extract",
             Task::Admin(Request::List(_)) => "list",
             Task::Admin(Request::Backup(_) | Request::BackupInstant(_)) => "backup",
@@ -206,6 +213,9 @@ fn administer(view: &mut View, request: &Request) -> Result<Plan, Stop> {
         Request::List(after) | Request::Backup(after) => return Ok(Plan::List(after.clone())),
         Request::BackupInstant(after) if after.is_empty() => return Ok(Plan::BeginBackup),
         Request::BackupInstant(after) => return Ok(Plan::ContinueBackup(after.clone())),
+        Request::Identify => {
+            return Ok(Plan::Respond(Response::Number(view.principal(ROOT)?.principal.id)));
+        }
         Request::Restore(sealed) => restore(view, sealed)?,
         Request::CheckUpgraded => {
             view.require_format_3()?;

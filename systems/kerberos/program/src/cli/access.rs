@@ -175,6 +175,15 @@ impl Admin {
         }
     }
 
+    /// Returns the number that tells the realm from all others, unless the node is too old.
+    pub fn identify(&mut self) -> Result<Option<u64>, Failure> {
+        match self.call_if_supported(&Request::Identify)? {
+            Some(Response::Number(number)) => Ok(Some(number)),
+            Some(_) => Err(unexpected()),
+            None => Ok(None),
+        }
+    }
+
     fn call_if_supported(&mut self, request: &Request) -> Result<Option<Response>, Failure> {
         let called = async { timeout(TIMEOUT, self.session.administer(request)).await };
         let doubt = |why| Failure::new(format!("{why}. A change may still take effect"));

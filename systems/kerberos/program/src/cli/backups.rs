@@ -4,7 +4,9 @@ use std::io;
 use std::path::Path;
 
 use clap::Args;
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary};
+use commands::backup::{
+    BackupFlags, DataCopy, DataFlag, Input, Origin, Output, RestoreFlags, Summary,
+};
 use commands::failure::Failure;
 use commands::system::{OverRaft, System};
 use kerberos::MasterKey;
@@ -22,7 +24,7 @@ use crate::secrets::{entropy, read_master_key};
 
 /// The arguments of `backup`.
 #[derive(Args)]
-#[command(after_help = "The file may be an earlier backup. It is useless without the master key.")]
+#[command(after_help = "The file is useless without the master key.")]
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
@@ -48,7 +50,7 @@ pub struct Restore {
 
 impl Backup {
     pub fn run(self) -> Result<(), Failure> {
-        self.flags.save_or_replace(&FORMAT, |output| {
+        self.flags.save(&FORMAT, |output| {
             let summary = match &self.directory.data {
                 Some(data) => self.read(data, output)?,
                 None => self.fetch(output).map_err(DataFlag::suggest)?,
@@ -59,11 +61,13 @@ impl Backup {
 
     fn fetch(&self, output: &mut Output) -> io::Result<Summary> {
         let mut total = 0;
-        let warning = self.access.connect()?.back_up(|page, count| {
+        let mut admin = self.access.connect()?;
+        let warning = admin.back_up(|page, count| {
             total += count;
             output.append(&page)
         })?;
-        Ok(describe(total).warn(warning))
+        let origin = admin.identify()?.map(Origin::numbered).unwrap_or_default();
+        Ok(describe(total).with_origin(&origin).warn(warning))
     }
 
     fn read(&self, data: &Path, output: &mut Output) -> io::Result<Summary> {

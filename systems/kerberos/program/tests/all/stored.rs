@@ -88,7 +88,8 @@ fn a_new_cluster_restores_the_kept_backup_and_its_own() {
     site.run(0, "restore data/backup").unwrap();
     assert!(site.run(0, "backup data/master.key").unwrap_err().contains("is no backup"));
     site.run(0, "backup own").unwrap();
-    assert!(site.run(0, "backup own").unwrap().contains("6 principals"));
+    assert!(site.run(0, "backup own").unwrap_err().contains("--replace"));
+    assert!(site.run(0, "backup own --replace").unwrap().contains("6 principals"));
     site.run(0, "remove alice").unwrap();
     assert!(site.run(0, "restore own").unwrap_err().contains("--overwrite"));
     site.run(0, "restore own --overwrite").unwrap();
@@ -126,4 +127,14 @@ fn a_backup_of_a_directory_needs_its_master_key_and_has_its_principals() {
     }
     site.run(0, "restore saved").unwrap();
     assert_has_the_sample(&site);
+}
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let sites = [(); 2].map(|()| start("v1", |name| name == "master.key"));
+    let [own, other] = sites.each_ref().map(|site| {
+        site.run(0, "principals").unwrap();
+        format!("--endpoint {} --master-key-file tests/samples/v1/master.key", site.0.endpoint(0))
+    });
+    testkit::check_repository_refuses(PROGRAM, &own, &other);
 }

@@ -36,7 +36,9 @@ fn every_node_finds_a_server_also_after_all_were_killed() {
     assert!(run(&mistake).1.contains("is no backup"));
     let file = cluster.data().join("backup");
     std::fs::copy("tests/samples/v1.backup", &file).unwrap();
-    succeed(&format!("backup {} --binder {}", file.display(), cluster.endpoint(1)));
+    let again = format!("backup {} --binder {}", file.display(), cluster.endpoint(1));
+    assert!(run(&again).1.contains("--replace"));
+    succeed(&format!("{again} --replace"));
     let mut bytes = std::fs::read(&file).unwrap();
     bytes[30] ^= 1;
     std::fs::write(&file, bytes).unwrap();

@@ -29,6 +29,7 @@ fn refuses(words: &str, advice: &str) {
 fn a_schedule_keeps_recent_backups_and_admits_that_its_repository_is_gone() {
     let cluster = binder_with_registrations();
     let [place, away] = ["place", "away"].map(|it| cluster.data().join(it).display().to_string());
+    assert!(run(&format!("repository init {place}")).0);
     let admin = format!("127.0.0.1:{}", free_ports(1));
     let words = format!(
         "backup --binder {} --repository {place} --every 1s --keep 1s --admin {admin}",
@@ -54,6 +55,25 @@ fn a_schedule_keeps_recent_backups_and_admits_that_its_repository_is_gone() {
 }
 
 #[test]
+fn a_repository_refuses_another_binder_and_its_schedule_says_so() {
+    let clusters = [(); 2].map(|()| binder_with_registrations());
+    let [own, other] = clusters.each_ref().map(|it| format!("--binder {}", it.endpoint(0)));
+    testkit::check_repository_refuses(PROGRAM, &own, &other);
+
+    let place = clusters[0].data().join("place").display().to_string();
+    assert!(run(&format!("repository init {place}")).0);
+    assert!(run(&format!("backup {own} --repository {place}")).0);
+    let admin = format!("127.0.0.1:{}", free_ports(1));
+    let words = format!("backup {other} --repository {place} --every 6h --keep 1s --admin {admin}");
+    let _agent = Running::spawn(PROGRAM, &Vec::from_iter(words.split(' ').map(String::from)));
+    wait_for("the alert", || {
+        let metrics = testkit::request_text(&admin, "GET /metrics", &[], "")?;
+        metrics.contains("synod_healthy 0\n").then_some(())
+    });
+    assert_eq!(backups(&place).len(), 1);
+}
+
+#[test]
 fn a_backup_is_good_only_if_it_is_intact_and_a_node_restores_it() {
     let cluster = binder_with_registrations();
     let [place, key] = ["place", "key"].map(|it| cluster.data().join(it).display().to_string());
@@ -64,6 +84,7 @@ fn a_backup_is_good_only_if_it_is_intact_and_a_node_restores_it() {
 
     fs::write(&key, "0123456789abcdef".repeat(2)).unwrap();
     let with_key = format!("{place} --encryption-key-file {key}");
+    assert!(run(&format!("repository init {with_key}")).0);
     let back_up = format!("backup {from} --repository {with_key}");
     assert!(run(&format!("{back_up} --verify")).0);
     refuses(&format!("{back_up} --verify --node-flag --absent"), "unexpected argument");

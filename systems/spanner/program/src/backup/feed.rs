@@ -80,6 +80,13 @@ impl Feed for ClusterFeed {
         Ok(mark(history, at))
     }
 
+    fn history(&self) -> io::Result<u64> {
+        match self.0.insist(Call::Present)? {
+            Reply::Present { history, .. } => Ok(history),
+            _ => Err(unexpected().into()),
+        }
+    }
+
     fn interval(&self) -> Duration {
         INTERVAL
     }

@@ -149,3 +149,10 @@ fn check(mut client: Client) {
 fn the_kept_backups_are_verified_without_a_cluster() {
     testkit::check_kept_backups(PROGRAM, &["v1.backup", "v2.backup"], ("keys", 15));
 }
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let clusters = [(); 2].map(|()| crate::cluster(1, &[]));
+    let [own, other] = clusters.each_ref().map(|it| format!("--endpoints {}", it.peer_endpoint(0)));
+    testkit::check_repository_refuses(crate::PROGRAM, &own, &other);
+}

@@ -6,7 +6,9 @@ use std::io;
 
 use archive::{Bookmark, Format, damaged};
 use clap::Args;
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Input, Output, RestoreFlags, Summary};
+use commands::backup::{
+    BackupFlags, DataCopy, DataFlag, Input, Origin, Output, RestoreFlags, Summary, origin_at,
+};
 use commands::failure::Failure;
 use commands::program::runtime;
 use dapper::block::{HEADER_BYTES, Stored, Unreadable};
@@ -59,7 +61,13 @@ impl Backup {
                 Some(data) => read(&DataCopy::new(data, has_segments, &self.flags.file)?, output)?,
                 None => runtime()?.block_on(fetch(&self.endpoint.remote()?, output))?,
             };
-            Ok(Summary::new(format!("Spans saved: {spans}")).with("spans", spans).warn(warnings))
+            // Collectors found no cluster, so they have no common name.
+            let mut origin = Origin { is_empty: spans == 0, ..Origin::default() };
+            if self.directory.data.is_none() {
+                origin.cluster = origin_at(&self.endpoint.addresses()).cluster;
+            }
+            let summary = Summary::new(format!("Spans saved: {spans}")).with("spans", spans);
+            Ok(summary.with_origin(&origin).warn(warnings))
         })
     }
 }

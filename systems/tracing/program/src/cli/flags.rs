@@ -52,6 +52,10 @@ pub struct Keys {
 }
 
 impl Endpoint {
+    pub fn addresses(&self) -> Vec<String> {
+        self.endpoints.iter().filter_map(Url::address).map(ToString::to_string).collect()
+    }
+
     pub fn remote(&self) -> Result<Remote, Failure> {
         let address = |url: &Url| url.address().map(ToString::to_string).unwrap_or_default();
         let endpoint = first_reachable(&self.endpoints, address).expect("The flag has a default.");

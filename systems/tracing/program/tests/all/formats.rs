@@ -114,3 +114,11 @@ fn the_kept_record_of_syncs_shows_that_its_segment_is_missing() {
         assert_eq!(page["warnings"].to_string().matches(&damage).count(), warnings, "{page}");
     }
 }
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let servers = ["a", "b"].map(|name| Server::start(&folder.path().join(name), ""));
+    let [own, other] = servers.each_ref().map(|it| format!("--endpoints 127.0.0.1:{}", it.port));
+    testkit::check_repository_refuses(env!("CARGO_BIN_EXE_synod-tracing"), &own, &other);
+}

@@ -106,3 +106,33 @@ fn a_backup_of_a_killed_node_has_its_last_write() {
     assert_eq!(code, 0, "{text}");
     assert_eq!(Client::new(&new.endpoint(0)).get("/last", false).unwrap().0, b"kept");
 }
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let clusters = [(); 2].map(|()| cluster(1, &[]));
+    let [own, other] = clusters.each_ref().map(|it| format!("--endpoints {}", it.peer_endpoint(0)));
+    testkit::check_repository_refuses(PROGRAM, &own, &other);
+}
+
+#[test]
+fn a_repository_refuses_a_cluster_that_is_founded_again_with_its_number() {
+    let mut cluster = cluster(1, &[]);
+    let directory = tempfile::tempdir().unwrap();
+    let place = directory.path().to_str().unwrap();
+    let peers = cluster.peer_endpoint(0);
+    let back_up = || run(&["backup", "--repository", place, "--endpoints", &peers]);
+    assert_eq!(run(&["repository", "init", place]).0, 0);
+    let mut client = Client::new(&cluster.endpoint(0));
+    for path in ["/a", "/b", "/c"] {
+        client.create(path, b"", 0).unwrap();
+    }
+    assert_eq!(back_up().0, 0);
+
+    cluster.kill_all();
+    fs::remove_dir_all(cluster.node_data(0)).unwrap();
+    cluster.start().unwrap();
+    let mut client = Client::new(&cluster.endpoint(0));
+    assert!(back_up().1.contains("this cluster is empty"));
+    client.create("/a", b"", 0).unwrap();
+    assert!(back_up().1.contains("a shorter past"));
+}

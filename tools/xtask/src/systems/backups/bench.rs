@@ -89,6 +89,7 @@ fn compare_rates(
     add: &mut dyn FnMut(&str, f64),
 ) -> Result<()> {
     let repository = tempfile::tempdir()?;
+    init(&saved, repository.path())?;
     let mut agent = Agent::start(&saved, repository.path(), "")?;
     let first = write_rate(plain, round)?;
     let cpu = agent.process.cpu_seconds()?;
@@ -115,6 +116,8 @@ fn compare_rates(
 fn measure_increment(store: &Store, keys: u64, add: &mut dyn FnMut(&str, f64)) -> Result<()> {
     let top = tempfile::tempdir()?;
     let [plain, continuous] = ["plain", "continuous"].map(|name| top.path().join(name));
+    init(store, &plain)?;
+    init(store, &continuous)?;
     back_up(store, &plain)?;
     let whole = size(&plain)?;
     add("full backup, MiB", whole / MIB);
@@ -178,6 +181,10 @@ fn write_rate(store: &Store, round: &Round) -> Result<f64> {
     let words = format!("bench {operation} {endpoints} --clients=64 --seconds={seconds} --json");
     let report: Value = serde_json::from_str(&command(store.program, &words).read()?)?;
     report["requests_per_second"].as_f64().context("no rate is reported")
+}
+
+fn init(store: &Store, repository: &Path) -> Result<()> {
+    command(store.program, "repository init").arg(repository).read().map(drop)
 }
 
 /// Takes a backup, and returns the most MiB that one of its processes has had.

@@ -53,9 +53,11 @@ fn run(synod: &Path) -> Result<()> {
     let keys = Vec::from_iter(0..KEYS);
     store.write(&keys, 0)?;
 
-    refuses(&mut server.reach(store.backup("")), "Create the bucket")?;
+    refuses(&mut server.reach(command(&program, "repository init")), "Create the bucket")?;
     server.place = PLACE;
     let back_up = |words| server.reach(store.backup(&format!("{words} --json")));
+    refuses(&mut back_up(""), "repository init")?;
+    server.reach(command(&program, "repository init")).run()?;
     refuses(back_up("").env("AWS_SECRET_ACCESS_KEY", "wrong"), "Check the credentials")?;
     refuses(back_up("").env_remove("AWS_CA_BUNDLE"), "certificate")?;
 

@@ -245,6 +245,7 @@ fn replication(Facts { front, report, .. }: &Facts<'_>, lines: &mut Lines) {
         lines.add("synod_role", report.role);
         lines.add("synod_members", report.members.len());
     }
+    lines.add("synod_cluster", format_args!("{:016x}", front.cluster_number));
     lines.add("synod_connected_members", status.connected().len().max(1));
 }
 

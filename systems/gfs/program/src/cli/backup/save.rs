@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Output, Summary};
+use commands::backup::{BackupFlags, DataCopy, DataFlag, Origin, Output, Summary};
 use commands::failure::Failure;
 use commands::system::{LoneNode, System};
 use gfs_client::{Client, Config, FileStatus, Method, Request};
@@ -120,7 +120,8 @@ impl Backup {
             }
             progress.copy(&mut reader, &mut saver).map(|()| true)
         })?;
-        let mut summary = summarise(files, progress.bytes()).warn(warnings);
+        let origin = Origin { is_empty: files == 0, ..identify(client, snapshot.as_ref())? };
+        let mut summary = summarise(files, progress.bytes()).with_origin(&origin).warn(warnings);
         if too_long > 0 {
             let paths = count(too_long, "long path");
             summary.omission =
@@ -156,6 +157,14 @@ impl Backup {
         }
         gfs_names::path::join(&names)
     }
+}
+
+/// Returns the cluster. Its files get rising numbers, and the staging directory has a new one.
+fn identify(client: &Client, staging: Option<&Staging<'_>>) -> io::Result<Origin> {
+    let servers = client.call(&Request::new(Method::GET, "/", "GETSERVERS"))?;
+    let newest = staging.map(|it| client.status(&it.folder)).transpose()?;
+    let cluster = servers["Cluster"].as_str().map(String::from);
+    Ok(Origin { cluster, progress: newest.map(|status| status.file_id), is_empty: false })
 }
 
 /// Returns whether a directory has the replicas of some cluster.

@@ -154,3 +154,10 @@ fn the_kept_backups_are_verified_without_a_cluster() {
         ("bytes", 13),
     );
 }
+
+#[test]
+fn a_repository_refuses_another_cluster() {
+    let shells = [(); 2].map(|()| Shell::new(1));
+    let flags = |it: &Shell| format!("--endpoints {} --user admin", it.cluster.endpoint(0));
+    testkit::check_repository_refuses(super::PROGRAM, &flags(&shells[0]), &flags(&shells[1]));
+}
