@@ -45,11 +45,6 @@ pub trait Runbook {
         false
     }
 
-    /// Returns whether `--hold-upgrade` accepts the data of the previous release.
-    fn can_hold_upgrade(&self) -> bool {
-        true
-    }
-
     /// Starts what a new cluster stands on. Files directly in `directory`, such as keys, are there
     /// again for the next cluster; its subdirectories are lost with this one.
     fn set_up(&mut self, _directory: &Path) -> Result<(), String> {

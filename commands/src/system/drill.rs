@@ -34,7 +34,6 @@ impl<S: System> SystemDrill<S> {
         let mut runbook = SystemRunbook {
             name: S::NAME,
             has_leader: S::Replication::NEEDS_LEADER,
-            can_hold_upgrade: S::UNHELD_FORMAT.is_none(),
             profile: S::drill().ok_or_else(missing)?,
             arguments,
             surround: &|directory| self.node.system.surround(directory, None),
@@ -51,7 +50,6 @@ impl<S: System> SystemDrill<S> {
 struct SystemRunbook<'a> {
     name: &'static str,
     has_leader: bool,
-    can_hold_upgrade: bool,
     profile: DrillProfile,
     /// The flags that the user gives to every node.
     arguments: Vec<String>,
@@ -96,10 +94,6 @@ impl Runbook for SystemRunbook<'_> {
 
     fn has_costly_writes(&self) -> bool {
         self.profile.has_costly_writes
-    }
-
-    fn can_hold_upgrade(&self) -> bool {
-        self.can_hold_upgrade
     }
 
     fn set_up(&mut self, directory: &Path) -> Result<(), String> {

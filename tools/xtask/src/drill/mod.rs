@@ -37,6 +37,9 @@ const SYSTEMS: &[(&str, &str)] = &[
     ("zookeeper", "lost-majority backup"),
 ];
 
+/// A drill that is given no procedure performs all the usual ones.
+const ALL_PROCEDURES: &str = "";
+
 /// The systems that are drilled at the same time. A drill waits for more than half of its time.
 const JOBS: u8 = 3;
 
@@ -76,22 +79,26 @@ impl Drill {
         let systems = choose(SYSTEMS, |system| system.0, &self.systems)?;
         let new = dev_program(self.program.as_deref(), "synod")?;
         let old = self.old.clone().map_or_else(release::program, Ok)?;
-        let words = format!("drill --json --writes {}", self.writes);
-        let drills = systems.iter().map(|(name, _)| {
-            let mut drill = command(program_of(name, &new), &words);
-            if *name == "dynamo" {
-                // The other systems cover the code below the consistent mode.
-                drill.arg("--leaderless");
-            }
-            drill.arg("--upgrade-from").arg(program_of(name, &old));
-            drill
-        });
-        let reports = run_all(drills.collect(), self.jobs)?;
+        let perform = |procedures: &str| {
+            let words = format!("drill {procedures} --json --writes {}", self.writes);
+            let drills = systems.iter().map(|(name, _)| {
+                let mut drill = command(program_of(name, &new), &words);
+                if *name == "dynamo" {
+                    // The other systems cover the code below the consistent mode.
+                    drill.arg("--leaderless");
+                }
+                drill.arg("--upgrade-from").arg(program_of(name, &old));
+                drill
+            });
+            run_all(drills.collect(), self.jobs)
+        };
+        let mut reports = perform(ALL_PROCEDURES)?;
         let table = matrix::render(&reports);
         println!("\n{table}");
         if self.record {
             self.write_page(&table)?;
         }
+        reports.extend(perform("held-upgrade")?);
         judge(&reports)
     }
 

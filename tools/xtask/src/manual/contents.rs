@@ -20,7 +20,7 @@ struct Part {
 }
 
 const PARTS: &[Part] = &[
-    Part { title: "Run", paths: &["docs/install.md", "docs/operations.md"] },
+    Part { title: "Run", paths: &["docs/install.md", "docs/operations.md", "CHANGELOG.md"] },
     Part { title: "Systems", paths: &["docs/systems"] },
     Part { title: "Learn", paths: &["docs/lessons.md", "CANON.md", "docs/glossary.md"] },
     Part { title: "The lab", paths: &["docs/lab"] },

@@ -14,6 +14,7 @@ const DOCUMENTS: &[&str] = &[
     "README.md",
     "ARCHITECTURE.md",
     "CANON.md",
+    "CHANGELOG.md",
     "STYLE.md",
     "LICENSE-",
     "docs/",
