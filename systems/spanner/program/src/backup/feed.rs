@@ -23,9 +23,9 @@ use super::{Contents, repeat_while};
 /// The pause between two polls. Each commits a landmark, and renews the lease of every range.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The microseconds by which the time of day may go back within a series of changes. Those of such
-/// a period all get the moment before it.
-const MAX_STEP_BACK: u64 = 1_000_000;
+/// The microseconds by which the lead may change between two polls. Nothing tells which of their
+/// changes had which lead, so their moments can be wrong by this much.
+const MAX_LEAD_CHANGE: u64 = 1_000_000;
 
 /// The feed of the cluster with some members.
 pub struct ClusterFeed(pub Members);
@@ -73,8 +73,8 @@ impl Feed for ClusterFeed {
             other => return Err(setback(other)),
         };
         let facts = self.0.facts().map_err(io::Error::from)?;
-        if facts.time_of_day(at) + MAX_STEP_BACK < after.time.micros() {
-            return Err(FeedError::Gap("the clocks of the cluster have been set back".into()));
+        if facts.time_of_day(since).abs_diff(after.time.micros()) > MAX_LEAD_CHANGE {
+            return Err(FeedError::Gap("the clocks of the cluster have jumped".into()));
         }
         let moment = |at| Moment::from_micros(facts.time_of_day(at).max(after.time.micros() + 1));
         let all = Span { end: Some(RESTORE_KEY.into()), ..Span::default() };

@@ -250,4 +250,8 @@ fn a_moment_is_the_time_of_day_after_a_clock_has_been_ahead() {
     assert_eq!(client.rows("TABLE before"), "paid");
     client.rows("SET spanner.read_staleness = '10ms'");
     assert_eq!(client.rows("SELECT count(*) FROM t"), "2");
+
+    // The changes after a mark from before the error could have either lead, or a lead between.
+    repository.mark.time = Moment::from_micros(repository.mark.time.micros() - 5_000_000);
+    assert!(repository.poll().unwrap_err().contains("have jumped"));
 }
