@@ -69,6 +69,11 @@ GRANT readers TO distant WITH INHERIT FALSE GRANTED BY boss;
 GRANT ROLE
 GRANT readers TO boss WITH ADMIN OPTION, INHERIT FALSE, SET FALSE GRANTED BY postgres;
 GRANT ROLE
+GRANT readers TO report WITH INHERIT FALSE, SET FALSE;
+ERROR:  0A000
+set role report; GRANT boss TO report WITH INHERIT FALSE, SET FALSE;
+SET
+ERROR:  42501
 GRANT report TO distant GRANTED BY nobody;
 ERROR:  42704
 select pg_has_role(r, 'readers', 'usage'), pg_has_role(r, 'readers', 'member') \

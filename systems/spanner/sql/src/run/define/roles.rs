@@ -118,8 +118,23 @@ impl SessionState {
                 self.check_membership_options(member, grant)?;
                 if grant.may_set {
                     self.set_membership(role, member, grant.is_granted)?;
+                } else {
+                    self.check_idle_membership(role, member)?;
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Checks a grant that gives a member none of a role's rights. It is not stored.
+    fn check_idle_membership(&self, role: u32, member: u32) -> Result<()> {
+        let names = self.namespace();
+        let object = names.catalog.object(role).expect("The statement has found it.");
+        self.check_role_administration(object)?;
+        if names.role_has(member, |it| it.member_of.contains(&role)) {
+            return Err(
+                Error::unsupported("SET FALSE for a member of the role").with_hint("Use REVOKE.")
+            );
         }
         Ok(())
     }
