@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use spanner_values::{Expr, Type, overloads};
+use spanner_values::{Comparison, Expr, Type, overloads};
 
 use super::IndexRule;
 use crate::catalog::Table;
@@ -17,9 +17,14 @@ pub fn row_address(table: &Table, key: usize) -> Expr {
     Expr::Call(&overloads(FUNCTION)[0], arguments)
 }
 
-/// Returns whether a predicate reads the address of the row in these columns.
-pub fn reads_address(predicate: &Expr, columns: &Range<usize>) -> bool {
-    predicate.contains(&mut |it| is_address(it) && it.columns().contains(&(columns.end - 1)))
+/// Returns whether a predicate is an equality or an IN of the address of the row in these columns.
+pub fn names_address(predicate: &Expr, columns: &Range<usize>) -> bool {
+    let (Expr::Compare(Comparison::Equal, pair) | Expr::Any(Comparison::Equal, _, pair)) =
+        predicate
+    else {
+        return false;
+    };
+    pair.iter().any(|it| is_address(it) && it.columns().contains(&(columns.end - 1)))
 }
 
 /// Returns whether an expression is the address of a row.

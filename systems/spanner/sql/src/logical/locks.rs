@@ -45,7 +45,7 @@ pub struct LockedTable {
     pub is_nullable: bool,
     /// Whether a row could get another primary key, and still pass the conditions.
     pub may_move: bool,
-    /// Whether the conditions read its `ctid`, and so mean one version of a row.
+    /// Whether the conditions name its `ctid`, and so mean one version of a row.
     pub is_addressed: bool,
     pub family: Option<Arc<Family>>,
 }

@@ -18,7 +18,7 @@ pub mod predicates;
 mod rules;
 mod select;
 
-pub use address::{is_address, reads_address, row_address};
+pub use address::{is_address, names_address, row_address};
 pub use change::{
     Action, Arbiters, Change, CommonChange, Conflict, Merge, MergeClause, PolicyChecks, RowCheck,
     no_arbiter,

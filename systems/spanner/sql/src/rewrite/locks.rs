@@ -5,7 +5,7 @@ use spanner_values::{Comparison, Expr};
 use crate::catalog::Index;
 use crate::logical::{
     Conditions, FromClause, FromItem, JoinTree, LockedTable, Locking, Query, Source, TableSource,
-    reads_address,
+    names_address,
 };
 
 /// A row that changes while the statement waits must pass those conditions, whatever the plan.
@@ -15,7 +15,7 @@ pub fn note_locks(from: &mut FromClause) {
     for table in &mut tables {
         table.may_move &= !fixes_primary_key(&from.tree.predicates, table);
         table.is_addressed =
-            from.tree.predicates.iter().any(|it| reads_address(it, &table.columns));
+            from.tree.predicates.iter().any(|it| names_address(it, &table.columns));
     }
     if !tables.is_empty() {
         let captured = captured_columns(&from.tree);

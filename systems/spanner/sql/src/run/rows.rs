@@ -148,6 +148,7 @@ impl Context {
         }
         self.transaction.get_all(&locks, Lock::Exclusive).await?;
         for key in removals {
+            self.transaction.has_removed_rows |= is_row_key(&key);
             self.transaction.buffer.write(key, None, false)?;
             self.relieve_buffer().await?;
         }
@@ -218,9 +219,11 @@ impl Context {
                 continue;
             }
             let mut stored = stored.into_iter();
-            // A key that is not deferred was read just now, also from the runs.
+            // A key that is not deferred was read just now, also from the runs. That has not told
+            // whether the transaction has removed it.
             let mut found = Found::default();
-            if may_defer && self.transaction.buffer.has_runs() {
+            let needs_runs = may_defer || self.transaction.has_removed_rows;
+            if needs_runs && self.transaction.buffer.has_runs() {
                 let keys =
                     Vec::from_iter(additions.iter().filter(|it| it.2.is_some()).map(|it| &it.0));
                 found = self.transaction.find_spilled(keys).await?;

@@ -132,6 +132,8 @@ pub struct Transaction {
     pub(super) new_in_session: Vec<u32>,
     /// Whether it has decoded a row with pointers. Until then, it changes no row that has chunks.
     pub has_met_pointers: bool,
+    /// Whether it has removed the key of a row. Until then, no new row replaces another.
+    pub has_removed_rows: bool,
     pub pending: Pending,
     /// Whether it only repeats a query of system tables. It then sees and interrupts no session.
     pub is_replay: bool,
@@ -186,6 +188,7 @@ impl Transaction {
             buffer: Buffer::new(database.budget(database.limits.transaction_bytes)),
             new_in_session: Vec::new(),
             has_met_pointers: false,
+            has_removed_rows: false,
             pending: Pending::new(database),
             is_replay: false,
             lock_marks: LockMarks::default(),

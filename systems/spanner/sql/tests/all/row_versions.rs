@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::client::{node, replay, run};
+use spanner_sql::{Database, Limits, MemoryFiles, Sizes};
+
+use crate::client::{TestMap, connect, node, replay, run};
 use crate::transactions::two_nodes;
 
 /// Runs a statement at READ COMMITTED, while a rival commits during its wait for a lock.
@@ -41,6 +43,31 @@ fn a_change_that_has_waited_skips_a_new_row_with_the_key_of_a_removed_one() {
     ] {
         assert_eq!(behind(rival, statement), outcome, "{rival}; {statement}");
     }
+}
+
+#[test]
+fn a_change_that_has_waited_skips_a_new_row_although_the_removal_was_in_a_file() {
+    let mut map = TestMap::default();
+    map.files = Some(Box::new(MemoryFiles::new(u64::MAX)));
+    let map = Arc::new(map);
+    let mut sizes = Sizes::default();
+    sizes.buffer_bytes = Some(1000);
+    let database = Database::with_sizes(map.clone(), Limits::default(), sizes);
+    let [mut a, mut b] = [(); 2].map(|()| connect(&database));
+    run(&mut a, "create table t (k int primary key, v int)");
+    run(&mut a, "insert into t select i, 0 from generate_series(1, 300) i");
+    run(&mut b, "begin isolation level read committed");
+    *map.during_wait.lock().unwrap() = Some(Box::new(move || {
+        let reload = "begin; delete from t; insert into t values (2, 70); commit";
+        assert!(run(&mut a, reload).ends_with("COMMIT"));
+    }));
+    assert_eq!(run(&mut b, "delete from t where k = 2"), "DELETE 0");
+}
+
+#[test]
+fn a_range_of_ctids_has_the_new_version_of_a_row() {
+    let update = "update t set v = v + 1 where ctid > '(0,0)' and k < 3 returning v";
+    assert_eq!(behind("update t set v = 70 where k = 2", update), "2\n71\nUPDATE 2");
 }
 
 #[test]
