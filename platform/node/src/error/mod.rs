@@ -62,8 +62,8 @@ impl fmt::Display for Error {
             Error::Exit(Exit::FoundedTwice { by }) => write!(
                 f,
                 "this node has founded a new cluster, but {by} of its earlier one still runs. If \
-                 this node has lost its data, start it with --join. If you want the new cluster, \
-                 stop the old members, and start this node again"
+                 this node has lost its data, empty its directory, and start it with --join. If \
+                 you want the new cluster, stop the old members, and start this node again"
             ),
             Error::Exit(Exit::Removed) => f.write_str(
                 "this node was removed from the cluster, so it has stopped. To join again, it \

@@ -86,7 +86,8 @@ impl Hazard {
             }
         };
         Reply::Error(format!(
-            "{refusal}, or use a cluster that was founded without --leaderless. Nothing has changed."
+            "{refusal}, or use a cluster that was founded without --leaderless. Nothing has \
+             changed."
         ))
     }
 
