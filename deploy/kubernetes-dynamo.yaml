@@ -67,7 +67,7 @@ spec:
                   matchLabels: {app: dynamo}
       containers:
         - name: dynamo
-          image: synod
+          image: localhost/synod:local # From deploy/Containerfile. Replace it with the name in your registry.
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

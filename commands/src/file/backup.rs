@@ -44,8 +44,8 @@ impl BackupFile {
         BackupFile::begin(absolute(path)?, Replaces::Nothing)
     }
 
-    /// Begins a backup that may replace an empty file. With `may_lose`, it may also replace a backup
-    /// of this system in any format. A symbolic link stays, and its target is replaced.
+    /// Begins a backup that may replace an empty file. With `may_lose`, it may also replace a
+    /// backup of this system in any format. A symbolic link stays, and its target is replaced.
     ///
     /// # Errors
     /// Fails if anything else has the name, or if its directory cannot be written.

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use archive::repository::{Backup, Catalog, Description, Increments};
+use archive::repository::{Backup, Catalog, Description, Increments, is_full};
 use archive::{Moment, Origin};
 use net::Backoff;
 use node::request_queue::lock;
@@ -44,8 +44,11 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The age at which a backup that is not good is replaced, whatever the schedule says.
 const RETAKE_INTERVAL: Duration = Duration::from_hours(1);
 
-const OTHER_CLUSTER: &str = "Give each cluster its own repository. If this one has replaced that of \
-    the earlier backups, and has its data, take one backup with --new-cluster";
+const OTHER_CLUSTER: &str = "Give each cluster its own repository. If this one has replaced that \
+    of the earlier backups, and has its data, take one backup with --new-cluster";
+
+const UNNAMED_CLUSTER: &str = "Try again, or finish the upgrade of its nodes. To store a backup \
+    of --data, add --new-cluster";
 
 /// The state that the threads of a backup share.
 pub struct Agent<'a> {
@@ -208,7 +211,9 @@ impl Agent<'_> {
         {
             *lock(&self.cluster) = None;
             self.shipping.stop_reading();
-            return Err(io::Error::other(format!("{why}. {OTHER_CLUSTER}")));
+            let is_unnamed = origin.cluster.is_none() && catalog.owner().is_some();
+            let advice = if is_unnamed { UNNAMED_CLUSTER } else { OTHER_CLUSTER };
+            return Err(io::Error::other(format!("{why}. {advice}")));
         }
         lock(&self.cluster).clone_from(&origin.cluster);
         Ok(())
@@ -244,9 +249,9 @@ impl Agent<'_> {
             stored = store();
         }
         stored.map_err(|why| match is_full(&why) {
-            true => io::Error::other(format!(
-                "{why}. The repository and TMPDIR need room. A shorter --keep removes old backups"
-            )),
+            true => {
+                io::Error::other(format!("{why}. A shorter --keep makes room in the repository"))
+            }
             false => why,
         })
     }
@@ -309,10 +314,6 @@ fn stop_in_time(lifetime: Lifetime, status: &Mutex<Status>) {
     let loss = last.map(|time| format!(". It may have no moment after {time}")).unwrap_or_default();
     print_notice(format_args!("the repository or the cluster does not answer{loss}"));
     std::process::exit(UNKNOWN.into());
-}
-
-fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
 fn is_stopping() -> bool {

@@ -32,11 +32,12 @@ impl Source {
                 let summary = child.back_up(scratch)?;
                 description.scope = child.scope();
                 description.time = summary.time().unwrap_or(description.time);
-                description.origin = match (summary.origin(), feed) {
-                    (Some(origin), _) => origin,
-                    (None, Some(feed)) => ask_or_warn(&**feed),
-                    (None, None) => Origin::default(),
-                };
+                description.origin = summary.origin().unwrap_or_default();
+                if description.origin.cluster.is_none()
+                    && let Some(feed) = feed
+                {
+                    description.origin.cluster = ask_or_warn(&**feed).cluster;
+                }
                 summary
             }
             Source::Feed(feed) => {

@@ -95,7 +95,7 @@ impl Repository {
     /// Stores a file as a backup. `warn` learns why it is whole, if an increment fails.
     ///
     /// # Errors
-    /// Fails if the repository or the temporary directory does.
+    /// Fails if the repository or the temporary directory does. Only the first is `StorageFull`.
     pub fn store(
         &self,
         file: &File,
@@ -110,8 +110,8 @@ impl Repository {
                 last.description.scope, description.scope
             )));
         }
-        let mut data = tempfile()?;
-        unchained::strip(file, &data)?;
+        let mut data = tempfile().map_err(blame_tmpdir)?;
+        unchained::strip(file, &data).map_err(blame_tmpdir)?;
         let mut backup = Backup {
             name: format!("{}-{:08x}", stamp(Moment::now()), u32::from_ne_bytes(random())),
             description,
@@ -128,7 +128,7 @@ impl Repository {
                     data = delta;
                     backup.parent = Some(parent.name.clone());
                 }
-                Err(why) if is_damage(&why) || why.kind() == ErrorKind::StorageFull => {
+                Err(why) if is_damage(&why) || is_full(&why) => {
                     warn(format!("{why}, so this backup is whole"));
                 }
                 Err(why) => return Err(why),
@@ -315,6 +315,18 @@ fn choose_parent<'a>(
     let chain = chain(earlier, parent);
     let is_young = new.time.since(chain.last()?.description.time) < age;
     (is_young && chain.len() < MAX_CHAIN).then_some(parent)
+}
+
+/// Returns whether an error says that a disk or a quota has no room.
+pub fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+}
+
+fn blame_tmpdir(why: io::Error) -> io::Error {
+    if !is_full(&why) {
+        return why;
+    }
+    io::Error::other(format!("{why}. Set TMPDIR to a place with more room"))
 }
 
 fn data_of(name: &str) -> String {

@@ -1,7 +1,7 @@
 //! Objects in a bucket of S3, which the variables of the AWS tools describe.
 //!
 //! `object_store` signs, renews credentials and retries. Without credentials it would ask the
-//! machine's metadata service, so this module refuses to start unless a variable names their source.
+//! machine's metadata service, so a variable must name their source.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -109,9 +109,8 @@ impl Bucket {
             "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => {
                 (kind, ". Check the credentials. They must allow get, put, list and delete")
             }
-            "AuthorizationHeaderMalformed" | "PermanentRedirect" => {
-                (kind, ". Check AWS_REGION and AWS_ENDPOINT_URL")
-            }
+            "AuthorizationHeaderMalformed" => (kind, ". Check AWS_REGION and AWS_ENDPOINT_URL"),
+            "RequestTimeout" => (ErrorKind::NotConnected, ""),
             "QuotaExceeded" | "XMinioAdminBucketQuotaExceeded" | "XMinioStorageFull" => {
                 (ErrorKind::StorageFull, "")
             }
@@ -182,7 +181,7 @@ impl Variables {
                  set {METADATA_SERVICE} instead"
             )));
         }
-        let endpoint = self.first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]);
+        let endpoint = self.first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]);
         if endpoint.is_none() && self.first(&["AWS_REGION", "AWS_DEFAULT_REGION"]).is_none() {
             return Err(io::Error::other(
                 "set AWS_REGION or, for another server than Amazon's, AWS_ENDPOINT_URL",

@@ -37,7 +37,7 @@ mod tests;
 mod timeline;
 mod unchained;
 
-pub use backups::{Backup, Catalog, Description, Increments};
+pub use backups::{Backup, Catalog, Description, Increments, is_full};
 pub use changes::Batch;
 pub use key::Key;
 pub use objects::{Observer, Repository, Transfer};

@@ -187,8 +187,8 @@ impl Repository {
     pub(super) fn read_marker(&self) -> io::Result<Marker> {
         match self.store.get(MARKER) {
             Err(why) if why.kind() == ErrorKind::NotFound => Err(io::Error::other(format!(
-                "it is no repository, because it has no {MARKER}. Check the name, and that its disk \
-                 is mounted. `repository init` creates a new one"
+                "it is no repository, because it has no {MARKER}. Check the name, and that its \
+                 disk is mounted. `repository init` creates a new one"
             ))),
             marker => serde_json::from_slice(&marker?).map_err(|_| damaged(MARKER)),
         }

@@ -23,7 +23,7 @@ impl Catalog {
         if let Some(owner) = self.owner()
             && new.cluster.as_ref() != Some(&owner)
         {
-            let new = new.cluster.as_deref().unwrap_or("unknown");
+            let new = new.cluster.as_deref().unwrap_or("not named");
             return refuse(format!("it belongs to the cluster {owner}, and this cluster is {new}"));
         }
         let Some(last) = self.usable.iter().rfind(|backup| backup.is_good()) else { return Ok(()) };

@@ -42,12 +42,13 @@ impl Repository {
             }
             let after_last = Moment::from_micros(time(last).micros() + 1);
             let cutoff = now.before(keep).min(after_last);
-            return self.remove_before(&catalog, cutoff, time(last).min(now));
+            return self.remove_before(&catalog, cutoff, now);
         }
         Ok(0)
     }
 
-    /// Keeps every moment from the cutoff on, and the last good backup before it.
+    /// Keeps every moment from the cutoff on, and the last good backup before it. The age of an
+    /// unfinished upload counts up to `present`.
     fn remove_before(
         &self,
         catalog: &Catalog,

@@ -3,7 +3,7 @@
 use std::io;
 
 use clap::Args;
-use commands::backup::{BackupFlags, DataCopy, DataFlag, Feed, Summary, check_interrupt};
+use commands::backup::{BackupFlags, DataCopy, DataFlag, Feed, Origin, Summary, check_interrupt};
 use commands::failure::Failure;
 use commands::log_feed::NEEDS_CLUSTER;
 use server::Download;
@@ -41,7 +41,10 @@ impl Backup {
             let (mut download, warning) = self.read()?;
             check_interrupt()?;
             download.save(file).map_err(|why| io::Error::other(why.to_string()))?;
-            let summary = Summary::new(format!("{} bytes", download.size()));
+            // The feed names the cluster. Without a journal, only the revision exposes a new one.
+            let progress = download.revision();
+            let origin = Origin { cluster: None, progress, is_empty: progress == Some(1) };
+            let summary = Summary::new(format!("{} bytes", download.size())).with_origin(&origin);
             Ok(summary.with("bytes", download.size()).warn(warning).saved_in(file))
         })
     }

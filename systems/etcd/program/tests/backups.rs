@@ -299,3 +299,18 @@ fn a_repository_refuses_another_cluster() {
     let [own, other] = clusters.each_ref().map(|it| format!("--endpoints {}", it.endpoint(0)));
     testkit::check_repository_refuses(crate::PROGRAM, &own, &other);
 }
+
+#[tokio::test]
+async fn a_repository_refuses_an_empty_cluster_without_a_journal() {
+    let directory = tempfile::tempdir().unwrap();
+    let [used, empty] = [(); 2].map(|()| Cluster::prepared(4, "pbft", |_| {}));
+    used.client(0).await.put("a", "1", None).await.unwrap();
+    let back_up = |cluster: &Cluster| {
+        let line = format!("synod backup --repository place --endpoints {}", cluster.endpoint(0));
+        run(directory.path(), &line)
+    };
+    assert_eq!(run(directory.path(), "synod repository init place").0, 0);
+    assert_eq!(back_up(&used).0, 0);
+    let (code, text) = back_up(&empty);
+    assert!(code == 2 && text.contains("this cluster is empty"), "{text}");
+}

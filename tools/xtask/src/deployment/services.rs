@@ -120,7 +120,8 @@ pub const SERVICES: &[Service] = &[
     Service {
         unit_setup: "cp token /etc/synod-coda.token
             echo FLAGS=--gfs=127.0.0.1:9870 --gfs-token-file=$PWD/token >/etc/default/synod-coda",
-        request: "synod-coda backup coda.backup --replace --servers $HOST:2432 --token-file token; ls",
+        request: "synod-coda backup coda.backup --replace --servers $HOST:2432 \
+                  --token-file token; ls",
         answer: "coda.backup",
         ..Service::named("coda")
     },

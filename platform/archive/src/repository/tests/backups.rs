@@ -164,6 +164,11 @@ fn room_is_made_of_expired_backups_but_never_of_the_last_intact_one() {
     assert_eq!(left(100 * HOUR), [0, 1, 2, 3].map(hour));
     assert_eq!(left(98 * HOUR), [1, 2, 3].map(hour));
     assert_eq!(left(HOUR), [hour(3)]);
+    // An upload after the last backup was killed, and has filled the disk since.
+    let killed = "backups/20010910T000000Z-1/data.0";
+    memory.objects().named.insert(killed.into(), Vec::new());
+    repository.make_room(HOUR, hour(1000)).unwrap();
+    assert!(memory.get(killed).is_err());
 
     *memory.objects() = full;
     memory.objects().named.insert(format!("backups/{}/data", backups[3].name), Vec::new());

@@ -83,8 +83,8 @@ pub struct Backup {
 pub struct Restore {
     /// A backup of any replica. Its tentative writes are committed
     file: PathBuf,
-    /// Replace the primary, because it is lost. The other replicas follow the new one when they meet
-    /// it, and so does the old primary if it still runs
+    /// Replace the primary, because it is lost. The other replicas follow the new one when they
+    /// meet it, and so does the old primary if it still runs
     #[arg(long, conflicts_with = "new_database")]
     replace: bool,
     /// Found another database, which the old replicas cannot meet, such as a copy for tests

@@ -21,8 +21,8 @@ const NO_DIRECTORY: &str = "a tablet server stores nothing, and any one that run
     --path /bigtable`, restore that, and start a server on it with --recover";
 
 const TORN: &str = "the tables of Percolator have changed meanwhile, so it could have half of a \
-    transaction. Stop their writers and workers. Or save the --root in GFS, which shows one instant \
-    while they go on: `synod-gfs backup FILE --path /bigtable`";
+    transaction. Stop their writers and workers. Or save the --root in GFS, which shows one \
+    instant while they go on: `synod-gfs backup FILE --path /bigtable`";
 
 /// The arguments of `backup`.
 #[derive(clap::Args)]

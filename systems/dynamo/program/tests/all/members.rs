@@ -129,7 +129,9 @@ fn a_node_joins_and_another_leaves_and_every_key_keeps_its_copies() {
 
     let (code, text) = run(&["members", &cluster.peer_endpoint(1), "--promote=n0"]);
     assert!(code == 2 && text.contains("Dynamo has no votes"), "{text}");
-    let (code, text) = run(&["members", &cluster.peer_endpoint(1), "--remove=n0"]);
+    let removal = ["members", &cluster.peer_endpoint(1), "--remove=n0"];
+    assert!(run(&removal).1.contains("one more node"));
+    let (code, text) = run(&[&removal[..], &["--accept-no-fault-tolerance"]].concat());
     assert!(
         code == 0 && text.contains("n0 hands its data over") && text.contains("  new  "),
         "{text}"

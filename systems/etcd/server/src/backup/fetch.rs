@@ -28,7 +28,8 @@ const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Download {
     pub(super) file: File,
     size: u64,
-    is_current: bool,
+    /// The revision of a linearizable read before it, if that has succeeded.
+    revision: Option<u64>,
 }
 
 /// Writes a backup of the member with this URL to a file. Returns its size in bytes. Only a
@@ -78,14 +79,14 @@ impl Download {
         runtime.map_err(Error::System)?.block_on(async {
             let channel = tls.channel(url, TIMEOUT)?;
             let token = log_in(channel.clone(), user).await.map_err(refused)?;
-            let is_current = catch_up(channel.clone(), &token).await;
+            let revision = catch_up(channel.clone(), &token).await;
             let pieces = calls::snapshot(channel, signed(SnapshotRequest {}, &token)).await;
             let mut pieces = pieces.map_err(refused)?.into_inner();
             loop {
                 let piece = tokio::time::timeout(PIECE_TIMEOUT, pieces.message()).await;
                 let silent = || Err(Status::deadline_exceeded("the member has stopped sending"));
                 let Some(piece) = piece.unwrap_or_else(|_| silent()).map_err(refused)? else {
-                    return Ok(Download { file, size, is_current });
+                    return Ok(Download { file, size, revision });
                 };
                 file.write_all(&piece.blob).map_err(unwritten)?;
                 size += piece.blob.len() as u64;
@@ -107,7 +108,7 @@ impl Download {
             file.write_all(&piece).map_err(Error::System)?;
             size += piece.len() as u64;
         }
-        Ok(Download { file, size, is_current: false })
+        Ok(Download { file, size, revision: None })
     }
 
     /// Writes the backup to a new file, or over an earlier backup, atomically.
@@ -130,7 +131,12 @@ impl Download {
 
     /// Returns whether the backup certainly has all writes that were acknowledged before it began.
     pub fn is_current(&self) -> bool {
-        self.is_current
+        self.revision.is_some()
+    }
+
+    /// Returns the revision that the cluster had when the backup began, if that is current.
+    pub fn revision(&self) -> Option<u64> {
+        self.revision
     }
 }
 
@@ -183,10 +189,11 @@ pub(super) async fn log_in(
     }
 }
 
-/// Returns whether a linearizable read succeeds. A member sends its own state, which may lag.
-async fn catch_up(channel: Channel, token: &Option<AsciiMetadataValue>) -> bool {
+/// Returns the revision of a linearizable read. A member sends its own state, which may lag.
+async fn catch_up(channel: Channel, token: &Option<AsciiMetadataValue>) -> Option<u64> {
     let read = RangeRequest { key: "health".into(), count_only: true, ..RangeRequest::default() };
-    calls::range(channel, signed(read, token)).await.is_ok()
+    let response = calls::range(channel, signed(read, token)).await.ok()?.into_inner();
+    Some(response.header.map_or(0, |header| header.revision.cast_unsigned()))
 }
 
 pub(super) fn signed<T>(message: T, token: &Option<AsciiMetadataValue>) -> Request<T> {

@@ -150,7 +150,7 @@ fn a_backup_and_a_dump_are_one_instant() {
         command.join().unwrap().unwrap()
     };
     let calm = site.run(0, "backup saved").unwrap();
-    assert_eq!(run_and_add("backup again", "yves"), calm);
+    assert_eq!(run_and_add("backup saved --replace", "yves"), calm);
     run_and_add("export dump --mit-password-file password", "zoe");
     let dump = fs::read_to_string(site.folder().join("dump")).unwrap();
     assert!(dump.contains("yves@") && !dump.contains("zoe@"), "{dump}");

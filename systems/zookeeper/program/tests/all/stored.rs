@@ -119,20 +119,21 @@ fn a_repository_refuses_a_cluster_that_is_founded_again_with_its_number() {
     let mut cluster = cluster(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().to_str().unwrap();
-    let peers = cluster.peer_endpoint(0);
-    let back_up = || run(&["backup", "--repository", place, "--endpoints", &peers]);
+    let back_up = |cluster: &testkit::Cluster| {
+        run(&["backup", "--repository", place, "--endpoints", &cluster.peer_endpoint(0)])
+    };
     assert_eq!(run(&["repository", "init", place]).0, 0);
     let mut client = Client::new(&cluster.endpoint(0));
     for path in ["/a", "/b", "/c"] {
         client.create(path, b"", 0).unwrap();
     }
-    assert_eq!(back_up().0, 0);
+    assert_eq!(back_up(&cluster).0, 0);
 
     cluster.kill_all();
     fs::remove_dir_all(cluster.node_data(0)).unwrap();
     cluster.start().unwrap();
     let mut client = Client::new(&cluster.endpoint(0));
-    assert!(back_up().1.contains("this cluster is empty"));
+    assert!(back_up(&cluster).1.contains("this cluster is empty"));
     client.create("/a", b"", 0).unwrap();
-    assert!(back_up().1.contains("a shorter past"));
+    assert!(back_up(&cluster).1.contains("a shorter past"));
 }
