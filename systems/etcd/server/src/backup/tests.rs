@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use model::Random;
 use sha2::{Digest, Sha256};
-use store::etcd::{AuthChange, DeleteRange, Keys, LeaseCommand, Operation, Permission, Put, Txn};
+use store::Machine;
+use store::etcd::{
+    AuthChange, Command, Compact, DeleteRange, Keys, LeaseCommand, Operation, Permission, Put, Txn,
+};
 
 use super::bolt::{Reader, Writer};
 use super::*;
