@@ -192,7 +192,7 @@ fn every_change_and_every_truncation_is_refused() {
         let content = &bytes[..bytes.len() - 32];
         assert!(read(content, HashCheck::Required).unwrap_err().contains("SHA-256"), "{name}");
         let backup = read(content, HashCheck::Skipped).unwrap();
-        assert_eq!((backup.state(), backup.warnings().len()), (&restored(bytes), 1), "{name}");
+        assert_eq!((backup.state(), backup.warnings().len()), (&restored(bytes), 2), "{name}");
         assert!(read(&content[..content.len() - 512], HashCheck::Skipped).is_err(), "{name}");
     }
 }
