@@ -38,8 +38,8 @@ pub mod attribute {
 /// previous keys and 255 wrong passwords, a record then has less than 6 KiB.
 pub const MAX_ACCOUNT: usize = 2560;
 
-/// The entry of [`Account::strings`] whose value `true` makes a principal with a password a service.
-/// A dump for MIT keeps it.
+/// The entry of [`Account::strings`] whose value `true` makes a principal with a password a
+/// service. A dump for MIT keeps it.
 pub const SERVICE_STRING: &str = "synod_service";
 
 /// The settings of a principal.

@@ -101,8 +101,8 @@ pub fn is_reserved(realm: &str, name: &str) -> bool {
     name.strip_prefix("krbtgt/") == Some(realm) || name == ROOT || is_management(name)
 }
 
-/// Returns whether a name is a user's, such as `alice` or `alice/admin`. The name of a service has a
-/// host, as `HTTP/www` does.
+/// Returns whether a name is a user's, such as `alice` or `alice/admin`. The name of a service has
+/// a host, as `HTTP/www` does.
 pub(crate) fn is_name_of_user(name: &str) -> bool {
     match name.split_once('/') {
         Some((_, instance)) => ["admin", "root"].contains(&instance),

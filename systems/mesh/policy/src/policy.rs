@@ -67,8 +67,8 @@ impl Policy {
 
 /// Returns whether a request with this method may run twice.
 ///
-/// RFC 9110 also calls PUT and DELETE idempotent, but that holds only while nothing else writes. The
-/// first copy of a DELETE may run late, and remove what its client has created since.
+/// RFC 9110 also calls PUT and DELETE idempotent, but that holds only while nothing else writes.
+/// The first copy of a DELETE may run late, and remove what its client has created since.
 pub fn is_idempotent(method: &str) -> bool {
     matches!(method, "GET" | "HEAD" | "OPTIONS" | "TRACE")
 }

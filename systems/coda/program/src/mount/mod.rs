@@ -73,11 +73,11 @@ pub struct MountCommand {
     /// Make every close wait for the disk
     #[arg(long)]
     sync_on_close: bool,
-    /// Make every close wait for the disk, and for the servers while they can be reached, as fsync does
+    /// Make every close wait for the disk, and for the servers while they can be reached
     #[arg(long)]
     write_through: bool,
-    /// Offline, refuse O_EXCL, mkdir, new links, mv and all locks, even after `disconnect` [default:
-    /// they exclude only local programs then, and locks need `disconnect`]
+    /// Offline, refuse O_EXCL, mkdir, new links, mv and all locks, even after `disconnect`
+    /// [default: they exclude only local programs then, and locks need `disconnect`]
     #[arg(long)]
     strict_locks: bool,
     /// Serve /metrics, /health, /livez and /readyz at this address, which has no login

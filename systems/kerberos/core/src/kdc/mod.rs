@@ -175,8 +175,8 @@ impl Policy {
     pub const USUAL: Policy = Policy {
         max_life: 86_400,
         max_renewable_life: 7 * 86_400,
-        // MIT's clients send a wrong password again to the `primary_kdc`. The ciphertexts differ, so
-        // no KDC can tell that from a second guess. This allows five typos even then.
+        // MIT's clients send a wrong password again to the `primary_kdc`. The ciphertexts differ,
+        // so no KDC can tell that from a second guess. This allows five typos even then.
         lockout: Lockout { failures: 10, seconds: 300 },
         max_datagram: 1400,
     };

@@ -90,8 +90,8 @@ pub async fn query(
     Ok(reply::indexed(running, reply, answer.index))
 }
 
-/// Returns the key that a path names. As in Consul, `/a//b` names `a/b`. But a transaction can create
-/// a key with extra slashes, and such a key comes first.
+/// Returns the key that a path names. As in Consul, `/a//b` names `a/b`. But a transaction can
+/// create a key with extra slashes, and such a key comes first.
 pub async fn resolve(
     running: &Running,
     path: &str,

@@ -116,22 +116,6 @@ fn a_node_is_found_in_any_case_and_an_agent_has_tagged_addresses() {
 }
 
 #[test]
-fn a_path_with_extra_slashes_names_the_clean_key_unless_its_own_exists() {
-    let store = store();
-    let agent = Agent::start(&store, "a", "");
-    agent.ask("PUT kv/a//b", 1);
-    for path in ["kv//a/b?raw", "kv/a//b?raw", "/kv/a/b?raw"] {
-        assert_eq!(agent.get(path), 1, "{path}");
-    }
-    assert_eq!(agent.get("kv//?keys&separator=/"), json!(["a/"]));
-    agent.ask("PUT txn", json!([{ "KV": { "Verb": "set", "Key": "a//b" } }]));
-    agent.ask("PUT kv/a//b", 2);
-    assert_eq!([agent.get("kv/a/b?raw"), agent.get("kv/a//b?raw")], [1, 2]);
-    assert_eq!([0; 2].map(|_| agent.ask("DELETE kv/a//?recurse", "").0), [200, 400]);
-    assert_eq!(agent.get("kv/?keys"), json!(["a/b"]));
-}
-
-#[test]
 fn the_refusal_of_a_large_body_has_the_words_that_terraform_looks_for() {
     let store = store();
     let agent = Agent::start(&store, "a", "");

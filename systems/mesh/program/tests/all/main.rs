@@ -7,3 +7,4 @@ mod formats;
 mod keys;
 mod moved;
 mod proxy;
+mod slashes;
