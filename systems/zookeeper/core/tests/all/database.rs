@@ -162,7 +162,7 @@ fn a_survivor_expires_all_sessions_and_is_ahead_of_every_lost_zxid() {
 fn a_survivor_is_ahead_of_every_lost_version_and_sequence_number() {
     let mut it = Example::new();
     let paths = ["/", "/locks", "/locks/a", "/locks/a/b"];
-    paths[1..].iter().for_each(|path| _ = it.create(path, Lifetime::Persistent));
+    paths[1..].iter().for_each(|path| it.create(path, Lifetime::Persistent));
     let before = it.database.clone();
     it.database.skip_lost_history(0);
     for path in paths {
