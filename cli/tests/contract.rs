@@ -109,19 +109,28 @@ fn up_moves_no_password_to_a_command_line() {
     machine.run("", "config check --command up -- --requirepass sesame", 0);
 }
 
+/// Returns the commands that a help text lists, if it has any.
+fn subcommands(help: &str) -> Option<impl Iterator<Item = &str>> {
+    let (_, rows) = help.split_once("\nCommands:\n")?;
+    let names = rows.lines().map_while(|row| row.split_whitespace().next());
+    Some(names.filter(|name| *name != "help"))
+}
+
 #[test]
 fn every_command_has_the_common_flags() {
     let mut missing = Vec::new();
     for system in systems() {
         let machine = Machine::new(system);
         let overview = machine.run("", "-h", 0);
-        let (_, rows) = overview.split_once("\nCommands:\n").expect(&overview);
-        let names = rows.lines().map_while(|row| row.split_whitespace().next());
-        for name in names.filter(|name| *name != "help") {
+        for name in subcommands(&overview).expect(&overview) {
             let help = machine.run("", &format!("{name} -h"), 0);
             let has = |flag: &str| help.contains(&format!(" --{flag} "));
             let command = format!("{system} {name}");
-            if !help.contains("--json") && !WITHOUT_JSON.contains(&&*command) {
+            let inner_has_json =
+                |inner| machine.run("", &format!("{name} {inner} -h"), 0).contains("--json");
+            let has_json = help.contains("--json")
+                || subcommands(&help).is_some_and(|mut all| all.all(inner_has_json));
+            if !has_json && !WITHOUT_JSON.contains(&&*command) {
                 missing.push(format!("{command} --json"));
             }
             let is_client = ["top", "members"].contains(&name) || ALIASES.iter().any(|it| has(it));
