@@ -128,9 +128,10 @@ fn every_command_has_the_common_flags() {
             let command = format!("{system} {name}");
             let inner_has_json =
                 |inner| machine.run("", &format!("{name} {inner} -h"), 0).contains("--json");
-            let has_json = help.contains("--json")
-                || subcommands(&help).is_some_and(|mut all| all.all(inner_has_json));
-            if !has_json && !WITHOUT_JSON.contains(&&*command) {
+            if !help.contains("--json")
+                && !WITHOUT_JSON.contains(&&*command)
+                && !subcommands(&help).is_some_and(|mut all| all.all(inner_has_json))
+            {
                 missing.push(format!("{command} --json"));
             }
             let is_client = ["top", "members"].contains(&name) || ALIASES.iter().any(|it| has(it));

@@ -34,6 +34,7 @@ pub fn check(directory: &Path, prefix: &Path) -> Result<()> {
     let promtool = install::unpacked("promtool", "prometheus")?;
     in_root(&promtool, "test rules").arg(TESTS).run()?;
     let mut all = scrape_backup(directory, prefix)?;
+    all += &scrape_leaderless(directory, prefix)?;
     for entry in fs::read_dir(directory)? {
         let file = entry?.path();
         if file.extension().is_some_and(|it| it == EXTENSION) {
@@ -59,6 +60,23 @@ fn scrape_backup(directory: &Path, prefix: &Path) -> Result<String> {
     let mut backup = command(&program, &words);
     let mut backup = backup.current_dir(&place).stderr(Stdio::null()).start()?;
     backup.wait_for(TIMEOUT, || get_from(admin, "/metrics"))
+}
+
+/// Returns the metrics of a leaderless node of Dynamo. The manifest has the other mode.
+fn scrape_leaderless(directory: &Path, prefix: &Path) -> Result<String> {
+    let [clients, peers, admin] = [(); 3].map(|()| ports::reserve(1));
+    let words = format!(
+        "serve --leaderless --data=node --listen=127.0.0.1:{clients}/127.0.0.1:{peers} \
+         --admin=127.0.0.1:{admin}"
+    );
+    let place = tempfile::tempdir_in(directory)?;
+    let mut node = command(absolute(prefix)?.join("bin/synod-dynamo"), &words);
+    let mut node = node.current_dir(&place).stderr(Stdio::null()).start()?;
+    node.wait_for(TIMEOUT, || {
+        let scrape = get_from(admin, "/metrics")?;
+        ensure!(scrape.contains("\nsynod_ready 1"), "the leaderless node is not ready");
+        Ok(scrape)
+    })
 }
 
 /// Checks our own metrics in a scrape, and returns them.

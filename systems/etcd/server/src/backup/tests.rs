@@ -192,7 +192,10 @@ fn every_change_and_every_truncation_is_refused() {
         let content = &bytes[..bytes.len() - 32];
         assert!(read(content, HashCheck::Required).unwrap_err().contains("SHA-256"), "{name}");
         let backup = read(content, HashCheck::Skipped).unwrap();
-        assert_eq!((backup.state(), backup.warnings().len()), (&restored(bytes), 2), "{name}");
+        // A backup of format 1 is no database of etcd, so it cannot be a member's own file.
+        let warnings = if name == "format 1" { 1 } else { 2 };
+        assert_eq!(backup.state(), &restored(bytes), "{name}");
+        assert_eq!(backup.warnings().len(), warnings, "{name}");
         assert!(read(&content[..content.len() - 512], HashCheck::Skipped).is_err(), "{name}");
     }
 }
