@@ -111,12 +111,12 @@ func (o operator) list() {
 		}
 		names = append(names, must(backup, err).Name)
 	}
-	expect("backups", names, "[copy tuesday monday]")
+	expect("backups", names, "[tuesday copy monday]")
 	for filter, expected := range map[string]string{
-		"": "[copy tuesday monday]",
+		"": "[tuesday copy monday]",
 		"(source_table:" + shop + "/tables/orders) AND (name:DAY)":        "[tuesday monday]",
 		`name:copy OR name:mon AND NOT name:"copy"`:                       "[monday]",
-		`state:READY start_time > "2020-03-28T14:50:00Z" size_bytes >= 1`: "[copy tuesday monday]",
+		`state:READY start_time > "2020-03-28T14:50:00Z" size_bytes >= 1`: "[tuesday copy monday]",
 		"expire_time<2020-03-28T14:50:00Z":                                "[]",
 	} {
 		expect(filter, must(o.search(filter)), expected)

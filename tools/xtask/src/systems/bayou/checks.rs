@@ -29,7 +29,8 @@ const SCHEMA: &str = "
 
 /// The effect of each depends on the writes before it. `#` stands for a small number.
 const UPDATES: [&str; 5] = [
-    "DELETE FROM rooms WHERE name = 'r#'; INSERT INTO rooms (name, seats) VALUES ('r#', #.5)",
+    // With `=`, a premise would fail the write if the name has gone to another row meanwhile.
+    "DELETE FROM rooms WHERE name LIKE 'r#'; INSERT INTO rooms (name, seats) VALUES ('r#', #.5)",
     "INSERT INTO meetings SELECT max(id), x'0#' FROM rooms",
     "INSERT INTO tags VALUES (#, 1) ON CONFLICT DO UPDATE SET uses = uses * 3 + #",
     "UPDATE rooms SET seats = seats * 2 + (SELECT count(*) FROM meetings)",
