@@ -113,10 +113,10 @@ func (o operator) list() {
 	}
 	expect("backups", names, "[tuesday copy monday]")
 	for filter, expected := range map[string]string{
-		"": "[tuesday copy monday]",
+		"": "[tuesday monday copy]",
 		"(source_table:" + shop + "/tables/orders) AND (name:DAY)":        "[tuesday monday]",
 		`name:copy OR name:mon AND NOT name:"copy"`:                       "[monday]",
-		`state:READY start_time > "2020-03-28T14:50:00Z" size_bytes >= 1`: "[tuesday copy monday]",
+		`state:READY start_time > "2020-03-28T14:50:00Z" size_bytes >= 1`: "[tuesday monday copy]",
 		"expire_time<2020-03-28T14:50:00Z":                                "[]",
 	} {
 		expect(filter, must(o.search(filter)), expected)
