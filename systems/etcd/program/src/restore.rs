@@ -1,6 +1,7 @@
 //! `synod restore`: begins a new cluster with the content of a backup.
 
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use clap::Args;
 use commands::backup::{Summary, refuse_foreign};
@@ -18,6 +19,10 @@ use crate::named::local;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = children::MAX_NODES as i64;
+
+/// More revisions than a cluster makes in a millisecond. Until the year 2286, the time of day in
+/// this unit is below the 10¹⁵ revisions that Bigtable allows its lock service.
+const REVISIONS_PER_MILLISECOND: u128 = 100;
 
 /// The arguments of `synod restore`.
 #[derive(Args)]
@@ -57,7 +62,7 @@ pub struct Target {
     order: StoreOrder,
     /// Raise the revision by this much, past all that clients remember, and compact the earlier
     /// ones. 0 keeps the history, and is safe only if the old cluster has no later write [default:
-    /// 1000000000000; 0 for migrate]
+    /// at least 1000000000000; 0 for migrate]
     #[arg(long, value_name = "REVISIONS")]
     bump_revision: Option<u64>,
     /// As in etcdutl. A --bump-revision above 0 implies it
@@ -160,11 +165,17 @@ impl Target {
 
     /// Prepares the folders with the content of a backup, and returns how to start the cluster.
     pub fn restore(&self, mut backup: Backup, origin: Origin) -> Result<Summary, Failure> {
-        let bump = self.bump(origin);
+        let single_node = self.single_node()?;
+        let mut bump = self.bump(origin);
+        // Nodes that restore separately must agree on the revision, so they cannot ask a clock.
+        let decides_alone = single_node.is_none_or(|founder| founder.founders == 1);
+        if bump > 0 && self.bump_revision.is_none() && decides_alone {
+            bump = bump.max(distance_to_clock(backup.state().revision()));
+        }
         if bump > 0 {
             backup.bump_revision(bump).map_err(fail)?;
         }
-        let mut text = match self.single_node()? {
+        let mut text = match single_node {
             Some(founder) => self.restore_node(&backup, founder)?,
             None => self.restore_cluster(&backup)?,
         };
@@ -242,6 +253,13 @@ impl Target {
         let (flags, data) = (up_flags(nodes, order), quoted(data));
         Ok(format!("Start the restored cluster:  {} {flags} --data {data}", command("up")))
     }
+}
+
+/// Returns the jump that takes a revision to the time of day. It passes the revisions of clusters
+/// that were restored from the same backup before, of which the backup cannot know.
+fn distance_to_clock(revision: i64) -> u64 {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() * REVISIONS_PER_MILLISECOND;
+    (now as u64).saturating_sub(revision.unsigned_abs())
 }
 
 fn describe(backup: &Backup) -> Summary {

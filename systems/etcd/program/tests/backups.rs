@@ -337,3 +337,19 @@ async fn a_repository_refuses_an_empty_cluster_without_a_journal() {
     let (code, text) = back_up(&empty);
     assert!(code == 2 && text.contains("this cluster is empty"), "{text}");
 }
+
+#[tokio::test]
+async fn a_second_restore_of_a_backup_repeats_no_revision_of_the_first() {
+    let mut last = 0;
+    for _ in 0..2 {
+        let cluster = Cluster::prepared(1, "raft", |data| {
+            let line = "synod restore \"$BACKUP\" --data data --nodes 1";
+            let (code, output) = run(data.parent().unwrap(), line);
+            assert_eq!(code, 0, "{output}");
+        });
+        let put = log_in(&cluster, "root", "secret").await.put("token", "", None).await.unwrap();
+        let revision = put.header().unwrap().revision();
+        assert!(revision > last, "{revision} follows {last}");
+        last = revision;
+    }
+}
