@@ -29,12 +29,17 @@ pub fn rename(file: &File, draft: &Path, path: &Path) -> io::Result<()> {
     sync_name(path)
 }
 
-/// Makes the name of a file or directory durable.
+/// Makes the name of a file or directory durable, unless its file system cannot sync a directory,
+/// as some network shares say with `EINVAL`. A node's log refuses such a place by itself.
 ///
 /// # Errors
 /// Fails if the directory above it cannot be read, or if the disk fails.
 pub fn sync_name(path: &Path) -> io::Result<()> {
-    crate::stalls::watched(|| File::open(path.with_file_name("."))?.sync_all())
+    let directory = File::open(path.with_file_name("."))?;
+    match crate::stalls::watched(|| directory.sync_all()) {
+        Err(why) if why.kind() == io::ErrorKind::InvalidInput => Ok(()),
+        synced => synced,
+    }
 }
 
 /// Writes the open file at `draft`, and renames it to `path`. A failure removes it.
@@ -53,6 +58,14 @@ mod tests {
     use std::io::Write;
 
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_file_system_that_cannot_sync_a_directory_is_no_failure() {
+        assert!(File::open("/proc").unwrap().sync_all().is_err());
+        sync_name(Path::new("/proc/version")).unwrap();
+        assert!(sync_name(Path::new("/proc/absent/version")).is_err());
+    }
 
     #[test]
     fn a_failed_write_leaves_only_the_old_file() {
