@@ -12,7 +12,7 @@ use crate::contents::Layout;
 use crate::special::Special;
 
 /// A user whom a node has authenticated.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Caller {
     /// The name of the user.
     pub user: String,

@@ -129,7 +129,8 @@ def use_extensions(old: Path, new: Path) -> None:
     assert "user.tag" not in os.listxattr(new / "copy")
     with opened(new / "sparse") as file:
         libc, long = ctypes.CDLL(None), ctypes.c_long
-        assert libc.fallocate(file, 0, long(0), long(MIB)) == 0
+        assert libc.fallocate(file, 0, long(0), long(MIB)) == -1
+        os.ftruncate(file, MIB)
         assert libc.fallocate(file, PUNCH, long(1), long(2)) == 0
         assert os.lseek(file, 0, os.SEEK_HOLE) == 6
     assert (old / "sparse").read_bytes() == b"a\0\0def".ljust(MIB, b"\0")

@@ -9,7 +9,7 @@ use gfs_names::inodes::{
 };
 use gfs_names::{Caller, FileId, Special};
 
-use crate::exports::Options;
+use crate::exports::{Options, SubtreeCheck};
 use crate::handle::Handle;
 use crate::listing;
 use crate::names::{encode, encode_target};
@@ -33,7 +33,7 @@ pub struct Plan {
     /// The handle of the call. The handles in its result differ only in the file.
     pub handle: Handle,
     pub is_writable: bool,
-    pub checks_subtree: bool,
+    pub subtree_check: SubtreeCheck,
     pub request: Request,
     pub role: Role,
 }
@@ -74,7 +74,13 @@ struct Translator<'a> {
 impl Plan {
     /// Returns the plan of a request that changes no file.
     pub fn new(handle: Handle, request: Request) -> Plan {
-        Plan { handle, is_writable: false, checks_subtree: false, request, role: Role::None }
+        Plan {
+            handle,
+            is_writable: false,
+            subtree_check: SubtreeCheck::Never,
+            request,
+            role: Role::None,
+        }
     }
 
     /// Returns the plan of a request about a client.
@@ -139,8 +145,12 @@ impl Admission {
 
     fn allow(self, operation: Operation) -> Plan {
         let request = Request { scope: self.scope, file: self.handle.file, operation };
-        let Options { is_writable, checks_subtree, .. } = self.options;
-        Plan { is_writable, checks_subtree, ..Plan::new(self.handle, request) }
+        let subtree_check = self.options.needed_subtree_check();
+        Plan {
+            is_writable: self.options.is_writable,
+            subtree_check,
+            ..Plan::new(self.handle, request)
+        }
     }
 
     fn check_neighbour(&self, other: Handle) -> Result<(), Status> {

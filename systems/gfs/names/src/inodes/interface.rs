@@ -20,7 +20,7 @@ use crate::special::Special;
 const COMMAND_WEIGHT: usize = 1024;
 
 /// A user, and the part of a file system that this user may reach.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Scope {
     /// The user. New files get the first group.
     pub caller: Caller,
@@ -106,6 +106,7 @@ pub enum Read {
     AttributesOf(Vec<FileId>),
     /// Checks that the caller may search the directories from the top down to each of these files.
     /// The file of the request only chooses the node.
+    /// It returns [`Outcome::Found`] only if none of them is stale.
     MayReach(Vec<FileId>),
     /// Returns the value of an extended attribute. Its name lacks the prefix `user.`.
     Xattr(String),

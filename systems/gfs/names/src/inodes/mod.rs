@@ -100,8 +100,15 @@ impl Namespace {
             return Reply::plain(Ok(self.attributes_of(view, files, contents)));
         }
         if let Read::MayReach(files) = read {
-            let may_reach = files.iter().all(|file| self.may_reach(view, *file));
-            return Reply::plain(if may_reach { Ok(Outcome::Done) } else { Err(Error::Denied) });
+            if !files.iter().all(|file| self.may_reach(view, *file)) {
+                return Error::Denied.into();
+            }
+            let are_present = files.iter().all(|file| self.open_in(view, *file).is_ok());
+            return Reply::plain(Ok(if are_present {
+                Outcome::Found(*file)
+            } else {
+                Outcome::Done
+            }));
         }
         let inode = match self.open_in(view, *file) {
             Ok(inode) => inode,

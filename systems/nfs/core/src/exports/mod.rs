@@ -17,7 +17,7 @@ use core::net::{IpAddr, SocketAddr};
 pub use clients::Hosts;
 pub(crate) use clients::bits;
 use clients::{Clients, Form, Network};
-pub use options::Options;
+pub use options::{Options, SubtreeCheck};
 
 /// The export of a gateway that is given none.
 pub const USUAL: &str = "/ 127.0.0.0/8(rw,no_root_squash,insecure) ::1(rw,no_root_squash,insecure)";

@@ -12,7 +12,7 @@ const WITHOUT_EFFECT: &str = "wdelay no_wdelay hide nohide crossmnt nocrossmnt m
     mountpoint= mp= fsid= nordirplus pnfs no_pnfs security_label acl no_acl replicas= reexport= \
     async";
 
-/// The options of a rule. The defaults are those of Linux.
+/// The options of a rule. The defaults are those of Linux, apart from the check of subtrees.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Options {
     /// Whether clients may change files.
@@ -33,8 +33,19 @@ pub struct Options {
     pub checks_lockers: bool,
     /// Whether the export is the root of the tree that version 4.1 shows.
     pub is_root: bool,
-    /// Whether a handle needs the permission to search all directories above its file.
-    pub checks_subtree: bool,
+    /// When a handle needs the permission to search all directories above its file.
+    pub subtree_check: SubtreeCheck,
+}
+
+/// How often a gateway checks that a user could have found a handle, which is easy to guess.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum SubtreeCheck {
+    /// The option `no_subtree_check`.
+    Never,
+    /// The default: when the user first presents it, unless the client may claim to be root.
+    Once,
+    /// The option `subtree_check`: for each call.
+    Always,
 }
 
 /// The options so far, and what else their lists have said.
@@ -57,7 +68,7 @@ impl Default for Reader {
             keeps_removed: true,
             checks_lockers: true,
             is_root: false,
-            checks_subtree: false,
+            subtree_check: SubtreeCheck::Once,
         };
         Reader { options, ignored: Vec::new() }
     }
@@ -113,8 +124,8 @@ impl Reader {
             ("anonuid=", _) => it.anonymous_uid = number(value)?,
             ("anongid=", _) => it.anonymous_gid = number(value)?,
             ("fsid=", "0" | "root") => it.is_root = true,
-            ("subtree_check", _) => it.checks_subtree = true,
-            ("no_subtree_check", _) => it.checks_subtree = false,
+            ("subtree_check", _) => it.subtree_check = SubtreeCheck::Always,
+            ("no_subtree_check", _) => it.subtree_check = SubtreeCheck::Never,
             // It always holds.
             ("sync", _) => {}
             ("xprtsec=", _) if value.split(':').any(|policy| policy == "none") => {}
@@ -130,6 +141,15 @@ impl Reader {
 }
 
 impl Options {
+    /// Returns the check that calls need. A client that may be root has no need to guess.
+    pub(crate) fn needed_subtree_check(self) -> SubtreeCheck {
+        let trusts_root = !self.squashes_root && !self.squashes_all;
+        match self.subtree_check {
+            SubtreeCheck::Once if trusts_root => SubtreeCheck::Never,
+            check => check,
+        }
+    }
+
     /// Returns whether they give a client a right that others withhold.
     pub(super) fn exceeds(self, other: Options) -> bool {
         (self.is_writable && !other.is_writable)
@@ -153,7 +173,7 @@ impl Options {
             keeps_removed: self.keeps_removed || other.keeps_removed,
             checks_lockers: self.checks_lockers || other.checks_lockers,
             is_root: self.is_root,
-            checks_subtree: self.checks_subtree || other.checks_subtree,
+            subtree_check: self.subtree_check.max(other.subtree_check),
         }
     }
 }

@@ -40,6 +40,7 @@ use calls::Purpose;
 pub use interface::{Call, Callback, Counts, Effect, Rejection, Response};
 use lengths::Refresh;
 use mounts::Mount;
+use subtrees::Reached;
 use waits::Wait;
 use writes::WriteError;
 
@@ -66,6 +67,7 @@ pub struct Gateway {
     /// The errors of such writes, by file and by the address of the writer.
     errors: BTreeMap<(FileId, u128), WriteError>,
     read_ahead: ReadAhead,
+    reached: Reached,
     now: Duration,
     sessions: Sessions,
     deferrals: Deferrals,
@@ -85,7 +87,7 @@ pub struct Gateway {
 enum Pending {
     Mount(Mount),
     Task(Box<Task>),
-    /// The check that precedes a task under `subtree_check`.
+    /// The check that of the directories above the files of a task.
     Check(Box<Task>),
     /// A block that is read ahead.
     Block,
@@ -143,6 +145,7 @@ impl Gateway {
             losses,
             errors,
             read_ahead,
+            reached: Reached::default(),
             now: Duration::ZERO,
             sessions: Sessions::default(),
             deferrals: Deferrals::default(),
@@ -235,7 +238,7 @@ impl Gateway {
             block: None,
             wait: None,
         };
-        if task.plan.checks_subtree { self.check_subtree(task) } else { self.admit(task) }
+        self.check_subtree(task);
     }
 
     /// Begins a task that has passed the checks of its export.

@@ -109,8 +109,6 @@ struct Running {
     extras: Extras,
     /// Its result, while a second request completes it.
     result: Encoded,
-    /// The bytes for which an ALLOCATE has found no room.
-    missing_room: u64,
     /// The bytes over which a DEALLOCATE has yet to write zeros.
     unzeroed: Vec<core::ops::Range<u64>>,
     /// The piece of them that it is reading.
@@ -289,14 +287,13 @@ impl Compound {
             Locku(it) => self.unlock(it, cx),
             FreeStateid(it) => self.free_state(*it, cx),
             TestStateid(it) => self.test_states(it, cx),
-            Allocate(it) => self.allocate(it, cx),
             Deallocate(it) => self.deallocate(it, cx),
             Seek(it) => self.seek(it, cx),
             Getxattr(name) => self.get_xattr(name, cx),
             Setxattr(it) => self.set_xattr(it, cx),
             Listxattrs(_) => self.list_xattrs(cx),
             Removexattr(name) => self.remove_xattr(name, cx),
-            Default(_) => Err(Status::NotSupported),
+            Allocate(_) | Default(_) => Err(Status::NotSupported),
         }
     }
 
@@ -325,7 +322,7 @@ impl Compound {
             Read(_) | Write(_) | Commit(_) | Readlink | Create(_) | Link(_) | Remove(_)
             | Rename(_) => self.conclude_file(operation, results, cx),
             Open(it) => self.conclude_open(it, results, cx),
-            Allocate(_) | Deallocate(_) | Seek(_) => self.conclude_sparse(operation, results, cx),
+            Deallocate(_) | Seek(_) => self.conclude_sparse(operation, results, cx),
             Getxattr(_) | Setxattr(_) | Listxattrs(_) | Removexattr(_) => {
                 self.conclude_xattr(operation, results)
             }
@@ -420,7 +417,6 @@ impl Running {
             is_before_format_11: false,
             extras,
             result,
-            missing_room: 0,
             unzeroed: Vec::new(),
             piece: None,
         }

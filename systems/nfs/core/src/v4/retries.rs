@@ -63,7 +63,7 @@ impl Compound {
             return VecDeque::new();
         };
         let id = |place, operation: &Operation| {
-            Some(slot.request_id(place, queries_before_change(operation)?, None))
+            makes_change(operation).then(|| slot.request_id(place, 0, None))
         };
         let mut skipped = VecDeque::new();
         // The check of a stateid precedes the change of its own operation.
@@ -79,8 +79,7 @@ impl Compound {
     }
 }
 
-/// Returns the number of requests before the first change of an operation, if it makes one.
-fn queries_before_change(operation: &Operation) -> Option<usize> {
+fn makes_change(operation: &Operation) -> bool {
     use Operation::*;
     match operation {
         // Reading logs nothing.
@@ -89,12 +88,11 @@ fn queries_before_change(operation: &Operation) -> Option<usize> {
                 && it.deny == 0
                 && it.creation.is_none() =>
         {
-            None
+            false
         }
-        Allocate(_) => Some(2),
         Setattr(_) | Write(_) | Create(_) | Link(_) | Remove(_) | Rename(_) | Deallocate(_)
         | Setxattr(_) | Removexattr(_) | Open(_) | OpenDowngrade(_) | Close(_) | Lock(_)
-        | Locku(_) | FreeStateid(_) | ReclaimComplete(_) => Some(0),
-        _ => None,
+        | Locku(_) | FreeStateid(_) | ReclaimComplete(_) => true,
+        _ => false,
     }
 }

@@ -1,10 +1,7 @@
-//! ALLOCATE, DEALLOCATE and SEEK (RFC 7862 §15.1, §15.4, §15.11).
+//! DEALLOCATE and SEEK (RFC 7862 §15.4, §15.11).
 //!
-//! **ALLOCATE reserves nothing,** which is less than §15.1.3 asks for. It fails if the disks now
-//! lack room for the holes in the range, and otherwise lengthens the file, as ZFS does on Linux.
-//! Writing zeros would reserve nothing either: a chunk is copied on its first write after a
-//! snapshot, and healing may fill any disk. A refusal would make `posix_fallocate` write into every
-//! block, which reserves as little, and can undo the writes of other clients.
+//! ALLOCATE is refused, because GFS cannot keep the promise of §15.1.3 that later writes find room:
+//! a chunk is copied on its first write after a snapshot, and healing may fill any disk.
 //!
 //! DEALLOCATE frees whole chunks in one command, and GFS records the rest as its result. It then
 //! reads that rest piece by piece, and writes zeros only where it finds data. So it fills no piece
@@ -18,7 +15,6 @@ use gfs_names::inodes::sharing::{MAY_READ, MAY_WRITE};
 use gfs_names::inodes::{self, Change, Error, Outcome, Read};
 
 use super::{Compound, Context, Stepped, ask, convert, done, outcome};
-use crate::requests::MAX_FILE_SIZE;
 use crate::results::Results;
 use crate::settings::MAX_TRANSFER;
 use crate::wire::v4::*;
@@ -27,20 +23,6 @@ use crate::wire::v4::*;
 const NO_CHANGE: Change = Change::Lengthen(0);
 
 impl Compound {
-    pub(super) fn allocate(&mut self, it: &SpaceArguments, cx: &Context<'_>) -> Stepped {
-        if !self.admit(Status::IsDirectory, cx)?.options.is_writable {
-            return Err(Status::ReadOnly);
-        }
-        let range = it.range.offset..end_of(it.range)?;
-        if range.end > MAX_FILE_SIZE {
-            return Err(Status::TooLarge);
-        }
-        if let Some(first) = self.check_access(it.state, MAY_WRITE, cx)? {
-            return Ok(first);
-        }
-        self.query(Read::Unstored(range), cx)
-    }
-
     pub(super) fn deallocate(&mut self, it: &SpaceArguments, cx: &Context<'_>) -> Stepped {
         let admission = self.admit(Status::IsDirectory, cx)?;
         let range = it.range.offset..end_of(it.range)?;
@@ -77,18 +59,6 @@ impl Compound {
         let file = results.subject().map_err(convert)?;
         self.describe(Some(file), results);
         match (operation, outcome) {
-            (Operation::Allocate(_), &Outcome::Unstored(bytes)) => {
-                self.running.missing_room = bytes;
-                self.query(Read::Space, cx)
-            }
-            (Operation::Allocate(it), Outcome::Space(space)) => {
-                let missing = self.running.missing_room.saturating_sub(space.free_bytes);
-                self.running.missing_room = missing;
-                let change =
-                    if missing == 0 { Change::Lengthen(end_of(it.range)?) } else { NO_CHANGE };
-                ask(self.admit(Status::ServerFault, cx)?.change(change))
-            }
-            (Operation::Allocate(_), _) if self.running.missing_room > 0 => Err(Status::NoSpace),
             (Operation::Deallocate(_), Outcome::Ranges(ranges)) => {
                 self.running.unzeroed.clone_from(ranges);
                 self.read_piece(cx)

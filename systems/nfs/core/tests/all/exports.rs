@@ -305,7 +305,6 @@ fn with_subtree_check_no_handle_leads_past_a_directory_that_its_caller_may_not_s
         ("subtree_check", Err(Status::Denied)),
         ("subtree_check,no_root_squash", Ok(())),
         ("no_subtree_check", Ok(())),
-        ("secure", Ok(())),
     ] {
         let mut it = exporting(&format!("/data *(rw,{options})"));
         let apply = |it: &mut Loopback, path, change| {
@@ -326,6 +325,31 @@ fn with_subtree_check_no_handle_leads_past_a_directory_that_its_caller_may_not_s
         let status = call::<Status>(&mut it, NFSPROC3_RENAME, &rename);
         assert_eq!(status, expected.err().unwrap_or(Status::Ok), "{options}");
         assert!(read(&mut it, span(&linked, 0, 1)).is_ok(), "{options}");
+    }
+}
+
+#[test]
+fn by_default_a_guessed_handle_opens_nothing_and_a_used_one_goes_on() {
+    for (options, guessed) in [
+        ("rw", Err(Status::Denied)),
+        ("rw,all_squash,no_root_squash", Err(Status::Denied)),
+        ("rw,no_subtree_check", Ok(())),
+    ] {
+        let mut it = exporting(&format!("/data *({options})"));
+        let inner = mount(&mut it, "/data/inner").unwrap();
+        let used = create(&mut it, place(&inner, "used")).unwrap();
+        read(&mut it, span(&used, 0, 1)).unwrap();
+        // Files are numbered in order, so the guess may precede its file.
+        let mut next = used.to_vec();
+        *next.last_mut().unwrap() += 1;
+        let next = next.into();
+        assert_eq!(read(&mut it, span(&next, 0, 1)).map(drop), Err(Status::Stale));
+        assert_eq!(create(&mut it, place(&inner, "secret")).unwrap(), next);
+        let hide = Command::new("/data/inner", Change::SetPermission(0o700));
+        assert!(!it.volume.apply(hide).is_refusal());
+
+        assert_eq!(read(&mut it, span(&next, 0, 1)).map(drop), guessed, "{options}");
+        assert!(read(&mut it, span(&used, 0, 1)).is_ok(), "{options}");
     }
 }
 

@@ -45,7 +45,7 @@ fn a_lookup_reports_no_failure_if_a_later_change_has_run() {
     for rest in [
         vec![Getfh, Putrootfh, Remove("f".into())],
         vec![write(state)],
-        vec![Allocate(SpaceArguments { state, range })],
+        vec![Deallocate(SpaceArguments { state, range })],
         vec![Close(CloseArguments { unused: 0, state })],
     ] {
         let (mut it, session, _) = with_file();

@@ -99,17 +99,6 @@ impl Client {
         Some(request)
     }
 
-    /// Lets GFS execute all requests, on disks with so many free bytes.
-    fn settle_with_room(&mut self, free_bytes: u64) {
-        while let Some((ticket, request, data)) = self.server.requests.pop_front() {
-            let (mut reply, bytes) = self.server.volume.execute(&request, &data);
-            if let Ok(inodes::Outcome::Space(space)) = &mut reply.result {
-                space.free_bytes = free_bytes;
-            }
-            self.server.respond(ticket, Response::Reply(reply.into(), bytes));
-        }
-    }
-
     fn status(&mut self) -> Status {
         Replies::new(self.server.wait().unwrap()).status
     }
@@ -171,18 +160,17 @@ fn extended_attributes_follow_the_rules_of_linux_and_are_those_of_webhdfs() {
 }
 
 #[test]
-fn allocate_only_lengthens_a_file_and_fails_without_room() {
+fn allocate_is_refused_and_changes_nothing() {
     let mut it = Client::new();
     it.write("abc");
-    for (offset, length, expected) in [
-        (0, 1, Ok(())),
-        (3, 2, Ok(())),
-        (0, 0, Err(Status::Invalid)),
-        (0, 1 << 31, Err(Status::NoSpace)),
-    ] {
-        assert_eq!(it.run(Allocate(it.space(offset, length))), expected, "{offset}+{length}");
-    }
-    assert_eq!(it.read(), "abc\0\0");
+    assert_eq!(it.run::<()>(Allocate(it.space(0, 9))), Err(Status::NotSupported));
+    assert_eq!(it.read(), "abc");
+}
+
+#[test]
+fn seek_finds_data_and_the_hole_at_the_end() {
+    let mut it = Client::new();
+    it.write("abcde");
     let seek = |offset, what| Seek(SeekArguments { state: it.state, offset, what });
     let [data, hole, beyond] = [seek(1, SEEK_DATA), seek(1, SEEK_HOLE), seek(5, SEEK_HOLE)];
     assert_eq!(it.run(data), Ok(Sought { is_end: false, offset: 1 }));
@@ -274,51 +262,6 @@ fn deallocate_does_not_undo_a_truncation_before_any_of_its_requests() {
 }
 
 #[test]
-fn allocate_does_not_undo_a_change_of_the_length_before_any_of_its_requests() {
-    for (length, expected) in [(1, "a\0\0\0"), (8, "abcdef\0\0")] {
-        for steps in 0.. {
-            let mut it = Client::new();
-            it.write("abcdef");
-            it.begin(Allocate(it.space(0, 4)));
-            if !it.resize_after(steps, length) {
-                assert!(steps >= 2, "It asks for the room, and lengthens the file.");
-                break;
-            }
-            assert_eq!(it.status(), Status::Ok);
-            assert_eq!(it.read(), expected, "after {steps} requests");
-        }
-    }
-}
-
-#[test]
-fn the_late_copy_of_a_refused_allocate_lengthens_no_file() {
-    let mut it = Client::new();
-    let call = it.begin(Allocate(it.space(0, 9)));
-    it.settle_with_room(8);
-    assert_eq!(it.status(), Status::NoSpace);
-    it.server.gateway = Gateway::new(Settings::default().into(), 1, None);
-    it.server.compound(&call);
-    assert_eq!(it.read(), "");
-}
-
-#[test]
-fn allocate_needs_room_for_the_holes_in_its_range_and_for_nothing_else() {
-    for (offset, length, room, expected) in [
-        (0, 100, 0, Status::Ok),
-        (100, 100, 99, Status::NoSpace),
-        (50, 200, 149, Status::NoSpace),
-        (50, 200, 150, Status::Ok),
-    ] {
-        let mut it = Client::new();
-        it.write(vec![1; 100]);
-        it.run::<()>(Allocate(it.space(0, 200))).unwrap();
-        it.begin(Allocate(it.space(offset, length)));
-        it.settle_with_room(room);
-        assert_eq!(it.status(), expected, "{offset}+{length} with {room}");
-    }
-}
-
-#[test]
 fn deallocate_needs_no_right_to_read() {
     let mut it = Client::new();
     it.write("abcdef");
@@ -330,7 +273,7 @@ fn deallocate_needs_no_right_to_read() {
 }
 
 #[test]
-fn a_read_only_export_refuses_the_four_changes() {
+fn a_read_only_export_refuses_the_three_changes() {
     let mut it = Client::new();
     it.write("abc");
     it.set(XattrRule::CreateOnly, "tag", "red").unwrap();
@@ -338,8 +281,7 @@ fn a_read_only_export_refuses_the_four_changes() {
     let Settings { users, groups, .. } = Settings::default();
     it.server.gateway.set_access(exports, users, groups);
     assert_eq!(it.set(XattrRule::CreateOrReplace, "tag", "blue"), Err(Status::ReadOnly));
-    for change in [Removexattr("tag".into()), Allocate(it.space(0, 9)), Deallocate(it.space(0, 9))]
-    {
+    for change in [Removexattr("tag".into()), Deallocate(it.space(0, 9))] {
         assert_eq!(it.run::<()>(change), Err(Status::ReadOnly));
     }
     assert_eq!((it.get("tag").unwrap(), it.read()), ("red".into(), "abc".into()));

@@ -66,10 +66,7 @@ fn a_punched_range_reads_as_zeros_and_its_whole_chunks_become_a_hole() {
     assert_eq!(it.seek(&file, CHUNK + 1, false), Ok(3 * CHUNK));
     assert_eq!(it.client.find("file").1.used, 2 * CHUNK);
 
-    it.run::<()>(&file, Allocate(space(0, 5 * CHUNK))).unwrap();
-    expected.resize(5 * CHUNK as usize, 0);
-    assert_eq!(it.seek(&file, 4 * CHUNK, false), Err(Status::NoAddress));
-    assert_eq!(it.run::<()>(&file, Allocate(space(0, 1 << 60))), Err(Status::NoSpace));
+    assert_eq!(it.run::<()>(&file, Allocate(space(0, 5 * CHUNK))), Err(Status::NotSupported));
     it.client.write(&file, CHUNK + 5, b"x");
     expected[CHUNK as usize + 5] = b'x';
     assert!(it.client.read(&file, 0, 1 << 20).unwrap() == expected);
