@@ -172,6 +172,11 @@ impl<'a> Stored<'a> {
         Ok(Stored { place, summary, bytes, compressed })
     }
 
+    /// Returns its body, which is the same in every copy of the block.
+    pub fn body(&self) -> &[u8] {
+        &self.bytes[HEADER_BYTES..]
+    }
+
     /// Returns the export, unless the body is no valid LZ4.
     pub fn export(&self) -> Option<Vec<u8>> {
         let size = Some(self.summary.size as usize).filter(|size| *size <= MAX_BLOCK_BYTES)?;

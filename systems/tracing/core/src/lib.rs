@@ -11,6 +11,7 @@
 //! | [`batch`], [`block`] | an export as compressed blocks, and their format |
 //! | [`store`], [`index`] | segments with a bound, their recovery, and their Bloom filters |
 //! | [`commit`] | group commit, and what readers see |
+//! | [`copies`] | the peer that gets a second copy |
 //! | [`question`], [`filter`] | what one collector answers |
 //! | [`fan_out`] | the answers of all, and their warnings |
 //! | [`trace`], [`critical_path`] | the tree of one trace |
@@ -31,6 +32,7 @@ pub mod batch;
 pub mod block;
 mod clocks;
 pub mod commit;
+pub mod copies;
 pub mod critical_path;
 pub mod dependencies;
 pub mod draft;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,6 +15,7 @@ use node::Url;
 use serde::de::DeserializeOwned;
 
 use crate::collector::{Collector, Status};
+use crate::copies::{Copier, Export};
 use crate::refusal::{Refusal, Result};
 use crate::remote::Remote;
 
@@ -43,6 +45,8 @@ pub struct Cluster {
     /// A number that differs for each collector and each start.
     pub identity: String,
     peers: Peers,
+    /// It is missing under `--single-copy`.
+    copier: Option<Copier>,
 }
 
 /// The other collectors.
@@ -55,12 +59,23 @@ pub struct Peers {
 }
 
 impl Cluster {
-    pub fn new(own: Collector, peers: Peers) -> Cluster {
+    pub fn new(own: Collector, peers: Peers, makes_copies: bool) -> Cluster {
         Cluster {
             own,
             identity: RandomState::new().hash_one(std::process::id()).to_string(),
             peers,
+            copier: makes_copies.then(Copier::new),
         }
+    }
+
+    /// Gives a peer a copy of an export, or counts that none has taken it.
+    pub async fn copy(&self, export: &Export) {
+        let Some(copier) = &self.copier else { return };
+        let is_safe = match self.peers.list() {
+            Ok(peers) => copier.copy(export, &self.identity, peers).await,
+            Err(_) => false,
+        };
+        self.own.uncopied.fetch_add((!is_safe).into(), Relaxed);
     }
 
     /// Asks each collector the question that belongs to its name, if there is one.

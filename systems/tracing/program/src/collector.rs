@@ -56,6 +56,8 @@ pub struct Collector {
     pub rejected: AtomicU64,
     /// The exports that were refused as a whole.
     pub refused: AtomicU64,
+    /// The exports of which no peer has taken a copy.
+    pub uncopied: AtomicU64,
 }
 
 /// A limit on the threads that do one kind of work.
@@ -139,8 +141,20 @@ impl Collector {
         });
         let (room, readers) =
             (Arc::new(Semaphore::new(QUEUE_BYTES as usize)), Workers::new(READERS));
-        let (path, rejected, refused) = (path.into(), 0.into(), 0.into());
-        Ok(Collector { path, gate, bounds, queue, room, readers, shared, rejected, refused })
+        let path = path.into();
+        let (rejected, refused, uncopied) = Default::default();
+        Ok(Collector {
+            path,
+            gate,
+            bounds,
+            queue,
+            room,
+            readers,
+            shared,
+            rejected,
+            refused,
+            uncopied,
+        })
     }
 
     /// Returns once the spans are durable. After an error they may be stored, or not.

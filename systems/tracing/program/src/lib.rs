@@ -6,6 +6,7 @@
 //! | `json_export`, `zipkin` | OTLP's JSON and Zipkin's formats as OTLP's protobuf |
 //! | `collector` | the thread that writes |
 //! | `cluster`, `remote` | query fan-out, and a client of one collector |
+//! | `copies` | the second copy of each export |
 //! | `api`, `page` | the answers as JSON, also in Jaeger's forms, and the page that draws them |
 //! | `cli` | the commands |
 //!
@@ -16,6 +17,7 @@ mod api;
 mod cli;
 mod cluster;
 mod collector;
+mod copies;
 mod disk_limit;
 #[doc(hidden)]
 pub mod fuzzing;

@@ -10,11 +10,14 @@ use hyper::{Request, Response};
 use net::Token;
 use net::http::Client;
 use node::Url;
-use node::tls::Tls;
+use node::tls::{Stream, Tls};
 use serde_json::Value;
 
 use crate::api::MAX_RESPONSE_BYTES;
 use crate::http::export::{PROTOBUF, TRACES};
+
+/// An open connection to a collector.
+pub type Connection = Client<Stream>;
 
 /// The way to a collector.
 #[derive(Clone)]
@@ -50,11 +53,23 @@ impl Remote {
 
     /// Sends a request on a connection of its own, and returns a response with any status.
     pub async fn fetch(&self, head: Builder, body: Bytes) -> Result<Response<Bytes>, String> {
+        self.fetch_over(&mut None, head, body).await
+    }
+
+    /// Sends a request on `connection`, or on a new one if that is closed. The connection stays
+    /// there if a response has come.
+    pub async fn fetch_over(
+        &self,
+        connection: &mut Option<Connection>,
+        head: Builder,
+        body: Bytes,
+    ) -> Result<Response<Bytes>, String> {
         let mut head = head.header(HOST, self.host());
         if let Some(value) = self.authorization() {
             head = head.header(AUTHORIZATION, value);
         }
-        let exchange = tokio::time::timeout(self.timeout, self.exchange(head, body)).await;
+        let exchange = self.exchange(connection, head, body);
+        let exchange = tokio::time::timeout(self.timeout, exchange).await;
         let response = exchange.unwrap_or_else(|_| Err("it does not respond in time".into()));
         response.map_err(|why| format!("cannot reach {}: {why}", self.url))
     }
@@ -81,11 +96,20 @@ impl Remote {
 
     async fn exchange(
         &self,
+        connection: &mut Option<Connection>,
         head: Builder,
         body: Bytes,
     ) -> Result<Response<Bytes>, Box<dyn std::error::Error + Send + Sync>> {
-        let mut client = Client::over(self.tls.connect(&self.url, "http/1.1").await?).await?;
+        let mut client = if let Some(mut client) = connection.take()
+            && client.is_open().await
+        {
+            client
+        } else {
+            Client::over(self.tls.connect(&self.url, "http/1.1").await?).await?
+        };
         // A response ends with the span that exceeds its limit.
-        Ok(client.fetch(head.body(Full::new(body))?, 2 * MAX_RESPONSE_BYTES).await?)
+        let response = client.fetch(head.body(Full::new(body))?, 2 * MAX_RESPONSE_BYTES).await?;
+        *connection = Some(client);
+        Ok(response)
     }
 }

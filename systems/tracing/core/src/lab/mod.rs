@@ -91,7 +91,7 @@ impl Exhibit for Node {
         Ok(())
     }
 
-    /// Spans have no replicas, so all collectors must return in the end.
+    /// These collectors make no copies, so all collectors must return in the end.
     fn model(lab: &Lab<Self>) -> SystemModel {
         SystemModel { core: lab.nodes, ..SystemModel::consensus(lab.nodes) }
     }

@@ -1,6 +1,7 @@
 //! Tests of the collector's core. They form one program, which is linked once.
 
 mod clocks;
+mod copies;
 mod full_disk;
 mod parts;
 mod search;

@@ -1,5 +1,7 @@
 //! Probes, metrics, and the state of all collectors.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use hyper::StatusCode;
 use node::metrics::{CONTENT_TYPE, Metrics};
 use serde_json::json;
@@ -33,6 +35,7 @@ pub fn status(all: Vec<(String, Result<Status, String>)>) -> Document {
 
 fn metrics(collector: &Collector) -> Document {
     let it = collector.status();
+    let uncopied = collector.uncopied.load(Relaxed);
     let mut metrics = Metrics::new("tracing");
     metrics.probes(it.problem.is_none(), it.problem.is_none());
     metrics.disk(collector.space(), it.problem.as_deref() == Some(DISK_IS_FULL));
@@ -52,6 +55,7 @@ fn metrics(collector: &Collector) -> Document {
         ("accepted_spans", "The spans that it has made durable", it.accepted_spans),
         ("rejected_spans", "The invalid spans in accepted exports", it.rejected_spans),
         ("refused_exports", "The exports that it has refused", it.refused_exports),
+        ("uncopied_exports", "The exports that no peer has taken a copy of", uncopied),
         ("commits", "The groups of exports that it has written", it.commits),
     ] {
         metrics.counter(&format!("tracing_{name}"), help, value);

@@ -1,7 +1,8 @@
 //! `backup` and `restore`. The records of a backup are the blocks of all collectors, the newest
-//! first.
+//! first, without their copies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 
 use archive::{Bookmark, Format, damaged};
@@ -26,6 +27,9 @@ const FORMAT: Format = Format::new("tracing", 2, HEADER_BYTES + 3 * MAX_BLOCK_BY
 
 /// The bytes after which `restore` sends an export.
 const EXPORT_BYTES: usize = 1 << 20;
+
+/// The most blocks that `backup` remembers. Beyond them, it may save both copies of some.
+const MAX_SEEN: usize = 1 << 23;
 
 #[derive(Args)]
 pub struct Backup {
@@ -52,6 +56,23 @@ pub struct Restore {
 struct Contents {
     blocks: Vec<Bookmark>,
     spans: u64,
+}
+
+/// The digests of the blocks that a backup has so far.
+#[derive(Default)]
+struct Seen {
+    hashers: [RandomState; 2],
+    digests: HashSet<[u64; 2]>,
+}
+
+impl Seen {
+    /// Remembers a block, and returns whether it is new.
+    fn insert(&mut self, block: &Stored) -> bool {
+        if self.digests.len() == MAX_SEEN {
+            self.digests.clear();
+        }
+        self.digests.insert(self.hashers.each_ref().map(|hasher| hasher.hash_one(block.body())))
+    }
 }
 
 impl Backup {
@@ -87,6 +108,7 @@ impl Restore {
 async fn fetch(remote: &Remote, output: &mut Output) -> io::Result<(u64, Vec<String>)> {
     let mut cursor = String::new();
     let mut spans = 0;
+    let mut seen = Seen::default();
     let mut warnings = BTreeSet::new();
     loop {
         let part = remote.get(&format!("/api/backup?next={cursor}")).await;
@@ -95,7 +117,7 @@ async fn fetch(remote: &Remote, output: &mut Output) -> io::Result<(u64, Vec<Str
         warnings.extend(own.map(String::from));
         let mut halves = part.splitn(2, |byte| *byte == b'\n');
         cursor = String::from_utf8_lossy(halves.next().unwrap_or_default()).into();
-        spans += append(halves.next().unwrap_or_default(), output)?;
+        spans += append(halves.next().unwrap_or_default(), &mut seen, output)?;
         if cursor.is_empty() {
             return Ok((spans, Vec::from_iter(warnings)));
         }
@@ -112,11 +134,12 @@ fn read(copy: &DataCopy, output: &mut Output) -> io::Result<(u64, Vec<String>)> 
         })?;
     let mut next = Some(Position::NEWEST);
     let mut spans = 0;
+    let mut seen = Seen::default();
     let mut is_damaged = store.suspect > 0;
     while let Some(before) = next {
         let answer = Question::Blocks(before).answer(store.index(), &folder);
         let answer = answer.map_err(|why| copy.explain(describe(&why)))?;
-        spans += append(&answer.bytes, output)?;
+        spans += append(&answer.bytes, &mut seen, output)?;
         is_damaged |= answer.damaged > 0;
         next = answer.next;
     }
@@ -127,13 +150,15 @@ fn read(copy: &DataCopy, output: &mut Output) -> io::Result<(u64, Vec<String>)> 
     Ok((spans, warnings))
 }
 
-/// Appends a record for each block, and returns the number of their spans.
-fn append(mut blocks: &[u8], output: &mut Output) -> io::Result<u64> {
+/// Appends a record for each new block, and returns the number of their spans.
+fn append(mut blocks: &[u8], seen: &mut Seen, output: &mut Output) -> io::Result<u64> {
     let mut spans = 0;
     while !blocks.is_empty() {
         let block = Stored::read(blocks).map_err(explain)?;
-        output.append(block.bytes)?;
-        spans += u64::from(block.summary.spans);
+        if seen.insert(&block) {
+            output.append(block.bytes)?;
+            spans += u64::from(block.summary.spans);
+        }
         blocks = &blocks[block.bytes.len()..];
     }
     Ok(spans)

@@ -44,9 +44,9 @@ impl Runbook for CollectorRunbook {
     fn exemption(&self, procedure: Procedure) -> Option<&'static str> {
         match procedure {
             Procedure::ReplaceVolumes | Procedure::WrongDirectory | Procedure::LostMajority => {
-                Some("a span has one copy, which is lost with its directory")
+                Some("nothing makes a lost copy of a span again")
             }
-            Procedure::WrongMembers => Some("its list of peers only says whom a read asks"),
+            Procedure::WrongMembers => Some("its list of peers only says whom it asks"),
             Procedure::WrongClock => Some("spans bring their own times"),
             _ => None,
         }

@@ -58,7 +58,8 @@ pub struct Serve {
     /// The addresses for Jaeger's query API, which Grafana uses. All others have it below /jaeger
     #[arg(long, value_name = "IP:PORT,...", value_delimiter = ',')]
     jaeger_listen: Vec<SocketAddr>,
-    /// Other collectors, whose spans this one shows too. The list may name this one
+    /// Other collectors, which keep copies of this one's spans, and whose spans it shows too.
+    /// The list may name this one
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     peers: Vec<Url>,
     /// A file with further peers, one in each line. A change takes effect at once
@@ -104,6 +105,9 @@ struct Settings {
     /// [default: the directory's last limit, or 1024]
     #[arg(long, value_name = "MIB", value_parser = value_parser!(u64).range(LIMITS_MIB))]
     max_disk_mib: Option<u64>,
+    /// Give no peer a copy of the spans. That doubles the room, and a lost disk loses its spans
+    #[arg(long)]
+    single_copy: bool,
     /// The connections at each port [default: 1024; up to 10000 where `ulimit -n` allows it]
     #[arg(long, value_name = "COUNT",
         value_parser = value_parser!(u32).range(1..=1 << 20))]
@@ -300,7 +304,7 @@ impl Settings {
                 () = lifetime.until_stop() => return Ok(()),
                 opened = opened => opened.expect("Recovery does not panic.")?,
             };
-            let server = Server::new(Cluster::new(collector, peers), access);
+            let server = Server::new(Cluster::new(collector, peers, !self.single_copy), access);
             for (port, dialect) in ports {
                 tokio::spawn(server.clone().run(port, dialect));
             }

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::io::Read;
 
+use bytes::Bytes;
 use dapper::batch::Batch;
 use dapper::wire::{Content, put_message};
 use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
@@ -15,6 +16,7 @@ use hyper::{HeaderMap, Response, StatusCode};
 use serde_json::json;
 
 use super::body::{Body, MAX_EXPORT_BYTES, too_large};
+use crate::copies::Export;
 use crate::refusal::{Refusal, Result};
 use crate::{json_export, zipkin};
 
@@ -69,6 +71,19 @@ impl Format {
             Some(b"zstd") => Ok(Compression::Zstd),
             Some(_) => Err(unsupported("The compression must be gzip, deflate, zstd or none.")),
         }
+    }
+
+    /// Returns a valid body as a peer takes it at `path`.
+    pub fn for_peer(self, path: &'static str, compression: Compression, body: Bytes) -> Export {
+        let content_type = if self == Format::Json { JSON } else { PROTOBUF };
+        let mut export = Export { path, content_type, encoding: compression.name(), body };
+        if self == Format::Grpc {
+            let prefix = export.body.split_to(PREFIX_BYTES);
+            if prefix[0] == 0 {
+                export.encoding = Compression::None.name();
+            }
+        }
+        export
     }
 
     /// Checks a body, and packs its spans.
@@ -157,6 +172,15 @@ impl Format {
 }
 
 impl Compression {
+    fn name(self) -> &'static str {
+        match self {
+            Compression::None => "identity",
+            Compression::Gzip => "gzip",
+            Compression::Deflate => "deflate",
+            Compression::Zstd => "zstd",
+        }
+    }
+
     /// Decompresses a message, up to the limit of an export.
     pub fn expand(self, bytes: &[u8]) -> Result<Cow<'_, [u8]>> {
         let failed = |why| Refusal::invalid(format!("The body cannot be decompressed: {why}."));

@@ -1,9 +1,8 @@
 //! Finds what a request asks for, and makes its response.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use dapper::batch::Batch;
+use bytes::Bytes;
 use hyper::body::Incoming;
 use hyper::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_ORIGIN,
@@ -45,6 +44,11 @@ impl Server {
         let is_export = is_otlp || is_zipkin;
         let result = match is_export {
             true if request.method == Method::OPTIONS => self.preflight(&request),
+            true if request.headers.get(ASKER).is_some_and(|it| *it == self.cluster.identity) => {
+                // The list of peers names this collector too. It stores no copy of its own export.
+                drain(&mut body).await;
+                Ok(response(StatusCode::NO_CONTENT, JSON, Body::default()))
+            }
             true if is_otlp => self.export(&request, format, &mut body).await,
             true => self.export_zipkin(&request, path, format, &mut body).await,
             false => {
@@ -84,9 +88,7 @@ impl Server {
             return Err(Refusal::new(StatusCode::NOT_FOUND, why));
         }
         let format = check_post(request, format)?;
-        let compression = format.compression(request)?;
-        let rejected = self.store(body, move |bytes| format.decode(compression, bytes)).await?;
-        Ok(format.accept(rejected))
+        Ok(format.accept(self.store(request, TRACES, format, body).await?))
     }
 
     async fn export_zipkin(
@@ -103,23 +105,34 @@ impl Server {
         }
         // Zipkin reads any other type as JSON. Browsers' beacons say plain text, and curl a form.
         let format = check_post(request, format.or(Some(Format::Json)))?;
-        let compression = format.compression(request)?;
-        self.store(body, move |bytes| format.decode_zipkin(compression, bytes)).await?;
+        self.store(request, ZIPKIN, format, body).await?;
         Ok(response(StatusCode::ACCEPTED, JSON, Body::default()))
     }
 
-    /// Makes the valid spans of a body durable. Returns the number of the others, with a reason.
+    /// Makes the valid spans of a body durable, here and at a peer. Returns the number of the
+    /// others, with a reason. `path` tells OTLP from Zipkin's formats.
     async fn store(
         &self,
+        request: &Parts,
+        path: &'static str,
+        format: Format,
         body: &mut Incoming,
-        decode: impl FnOnce(&[u8]) -> Result<Batch> + Send + 'static,
     ) -> Result<Option<(u64, &'static str)>> {
-        let held = Arc::new(self.budget.receive(body).await?);
+        let compression = format.compression(request)?;
+        let decode = if path == ZIPKIN { Format::decode_zipkin } else { Format::decode };
+        let held = Bytes::from_owner(self.budget.receive(body).await?);
         let bytes = held.clone();
-        let batch = self.decoders.run(move || decode((*bytes).as_ref())).await??;
+        let batch = self.decoders.run(move || decode(format, compression, &bytes)).await??;
         let (rejected, reason) = (batch.rejected, batch.reason);
         if batch.accepted > 0 {
-            self.cluster.own.append(batch).await?;
+            let copy = async {
+                let is_copy = request.headers.contains_key(ASKER);
+                if !is_copy {
+                    self.cluster.copy(&format.for_peer(path, compression, held.clone())).await;
+                }
+            };
+            let (stored, ()) = tokio::join!(self.cluster.own.append(batch), copy);
+            stored?;
         }
         // The claim of the body has covered its blocks while they waited for room in the queue.
         drop(held);

@@ -2,6 +2,10 @@
 
 use std::fs;
 
+use http_body_util::Full;
+use net::http::Client;
+use node::tls::{Credentials, Tls};
+
 use crate::server::{JSON, Server, request, run};
 
 #[test]
@@ -146,4 +150,37 @@ fn a_node_of_synod_sends_its_spans_with_mutual_tls_and_only_to_a_trusted_collect
             testkit::wait_for("the span", || has_arrived().then_some(()));
         }
     }
+}
+
+#[test]
+fn a_connection_ends_when_its_authority_is_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let [own, other] =
+        [(); 2].map(|()| rcgen::generate_simple_self_signed(["127.0.0.1".to_string()]).unwrap());
+    let [certificate, key, trusted] = ["cert", "key", "ca"].map(|name| folder.path().join(name));
+    fs::write(&certificate, own.cert.pem()).unwrap();
+    fs::write(&trusted, own.cert.pem()).unwrap();
+    fs::write(&key, own.signing_key.serialize_pem()).unwrap();
+    let flags = format!(
+        "--client-cert-auth --trusted-ca-file={} --cert-file={} --key-file={}",
+        trusted.display(),
+        certificate.display(),
+        key.display()
+    );
+    let server = Server::start(&folder.path().join("data"), &flags);
+    let identity = Some((certificate.clone(), key));
+    let credentials = Credentials::for_client(Some(certificate), identity, false).unwrap();
+    let tls = Tls { clients: Some(credentials.into()), ..Tls::default() };
+    let url = format!("https://127.0.0.1:{}", server.port).parse().unwrap();
+    let runtime = commands::program::runtime().unwrap();
+    let stream = runtime.block_on(tls.connect(&url, "http/1.1")).unwrap();
+    let mut client = runtime.block_on(Client::over(stream)).unwrap();
+    let mut probe = || {
+        let request = hyper::Request::get("/health").body(Full::new(bytes::Bytes::new())).unwrap();
+        runtime.block_on(client.fetch(request, 1 << 10))
+    };
+    assert!(probe().unwrap().status().is_success());
+
+    fs::write(&trusted, other.cert.pem()).unwrap();
+    testkit::wait_for("the end of the connection", || probe().err());
 }

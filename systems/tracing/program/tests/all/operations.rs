@@ -188,3 +188,28 @@ fn a_start_without_a_limit_keeps_the_last_one_and_deletes_no_spans() {
         run(&format!("serve --data={} --listen=127.0.0.1:{port}", large.path().display()));
     assert!(said.contains("1025 MiB of spans") && segment.exists(), "{said}");
 }
+
+#[test]
+fn the_spans_of_a_lost_disk_are_still_read_and_a_lone_copy_is_counted() {
+    let folder = tempfile::tempdir().unwrap();
+    let list = folder.path().join("peers");
+    fs::write(&list, "").unwrap();
+    let flag = format!("--peers-file={}", list.display());
+    let [lost, kept] = ["a", "b"].map(|name| Server::start(&folder.path().join(name), &flag));
+    fs::write(&list, format!("127.0.0.1:{}\n127.0.0.1:{}\n", lost.port, kept.port)).unwrap();
+    (1..=3).for_each(|trace| lost.send(&[span(trace, 1, 0, "a")]));
+    let zipkin = br#"[{ "traceId": "0000000000000004", "id": "0000000000000001" }]"#;
+    crate::server::request(lost.port, "POST /api/v2/spans", &[], zipkin).expect(202, "");
+    for server in [&lost, &kept] {
+        server.get("/metrics").expect(200, "synod_tracing_spans 4\n");
+        server.get("/metrics").expect(200, "synod_tracing_uncopied_exports_total 0\n");
+    }
+
+    drop(lost);
+    for trace in 1..=4 {
+        let spans = &kept.get(&format!("/api/traces/{trace}")).json()["spans"];
+        assert_eq!(spans.as_array().unwrap().len(), 1);
+    }
+    kept.send(&[span(5, 1, 0, "a")]);
+    kept.get("/metrics").expect(200, "synod_tracing_uncopied_exports_total 1\n");
+}

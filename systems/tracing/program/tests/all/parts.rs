@@ -16,7 +16,7 @@ const LAST_PART: &str = r#"[{"traceId": "f1", "id": "1", "name": "get /cart",
 
 /// Starts two collectors, and sends a list of spans to each.
 fn start_with(folder: &Path, first: &str, second: &str) -> Server {
-    let server = Server::start(folder, "--nodes=2");
+    let server = Server::start(folder, "--nodes=2 --single-copy");
     for (port, list) in [(server.port, first), (server.port + 10, second)] {
         request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
     }
@@ -36,7 +36,7 @@ fn expect_counts(server: &Server, expected: &[(&str, usize)]) {
 #[test]
 fn the_parts_of_a_span_at_two_collectors_are_one_span_in_every_view() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "--nodes=2");
+    let server = Server::start(folder.path(), "--nodes=2 --single-copy");
     let post = |port, list: &str| {
         request(port, "POST /api/v2/spans", &[JSON], list.as_bytes()).expect(202, "");
     };
@@ -218,7 +218,7 @@ fn the_unfinished_half_of_a_service_that_calls_itself_stays_apart_from_the_other
 #[test]
 fn a_search_for_late_tags_has_each_trace_on_one_page() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "--nodes=2");
+    let server = Server::start(folder.path(), "--nodes=2 --single-copy");
     for trace in 1..=12 {
         let service = if trace % 3 == 0 { "pay" } else { "shop" };
         let whole = json!([{

@@ -76,7 +76,7 @@ fn a_peer_joins_and_leaves_and_its_silence_is_a_warning() {
 #[test]
 fn a_search_lists_each_trace_once_by_its_start_in_whatever_order_spans_arrive() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), "--nodes=2");
+    let server = Server::start(folder.path(), "--nodes=2 --single-copy");
     for trace in [9, 4, 8, 3, 7, 6, 5, 1, 2] {
         // The child is the last step of a long job, or comes from a slow clock.
         let start = if trace < 5 { 99_000 } else { 0 };
