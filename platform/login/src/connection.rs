@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use node::Address;
-use node::tls::{Credentials, explain_io};
-use rustls::pki_types::ServerName;
+use node::tls::{Credentials, Verified, explain_io};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, ServerConnection, StreamOwned};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -64,11 +64,15 @@ pub struct Connection {
     admission: Option<Admission>,
 }
 
-/// The proof with which a client has logged in. It holds while the node's file has its token.
+/// The proof with which a client has logged in. It holds while the node's files have its token,
+/// and trust its certificate.
 struct Admission {
     token: Token,
     challenges: Vec<u8>,
     tag: Tag,
+    tls: Option<Arc<Credentials>>,
+    chain: Vec<CertificateDer<'static>>,
+    verified: Verified,
 }
 
 /// What opening and accepting a connection needs.
@@ -88,13 +92,13 @@ pub fn refusal(reason: &str) -> Vec<u8> {
 }
 
 impl Connection {
-    /// Sends a message. At a node, it fails once the client's token is withdrawn.
+    /// Sends a message. At a node, it fails once the client's login is withdrawn.
     pub fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
         self.check_admission()?;
         self.write(&frame::encode(message))
     }
 
-    /// Waits for a message. At a node, it fails if the client's token is withdrawn by then.
+    /// Waits for a message. At a node, it fails if the client's login is withdrawn by then.
     pub fn receive<T: DeserializeOwned>(&mut self) -> io::Result<T> {
         let message = frame::decode(&mut self.stream, self.max_frame)?;
         self.check_admission()?;
@@ -108,10 +112,16 @@ impl Connection {
 
     /// Verifies the client's login again. A rightful client reconnects with its new token, as after
     /// a restart of the node.
-    fn check_admission(&self) -> io::Result<()> {
-        let Some(Admission { token, challenges, tag }) = &self.admission else { return Ok(()) };
+    fn check_admission(&mut self) -> io::Result<()> {
+        let Some(Admission { token, challenges, tag, tls, chain, verified }) = &mut self.admission
+        else {
+            return Ok(());
+        };
         if token.is_withdrawn() || !token.has_signed(CLIENT, challenges, tag) {
             return Err(io::Error::new(ErrorKind::PermissionDenied, "its token is withdrawn"));
+        }
+        if tls.as_ref().is_some_and(|tls| tls.has_revoked(chain, verified)) {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, "its certificate is revoked"));
         }
         Ok(())
     }
@@ -123,15 +133,6 @@ impl Connection {
     fn read<const N: usize>(&mut self) -> io::Result<[u8; N]> {
         let mut bytes = [0; N];
         self.stream.read_exact(&mut bytes).map(|()| bytes)
-    }
-
-    /// Keeps the socket open after TLS has refused a client. The client is already sending its
-    /// first bytes, and a reset would destroy the alert that tells it why.
-    fn deliver_alert(&self, error: &io::Error) {
-        if error.kind() == ErrorKind::InvalidData {
-            _ = self.socket.shutdown(Shutdown::Write);
-            _ = (&self.socket).read(&mut [0; MAX_TLS_RECORD]);
-        }
     }
 
     fn refuse<T>(&mut self, why: &str) -> io::Result<T> {
@@ -204,6 +205,7 @@ impl Login {
         configure(&settings, LOGIN_TIMEOUT)?;
         let mut first = [0];
         socket.peek(&mut first)?;
+        let mut chain = Vec::new();
         let stream: Box<dyn Stream> = match &self.tls {
             None => Box::new(socket),
             Some(_) if first[0] == self.service.magic[0] => {
@@ -212,13 +214,13 @@ impl Login {
                 return plain.refuse("it needs TLS: name its authority with --trusted-ca-file");
             }
             Some(tls) => {
-                let tls = ServerConnection::new(tls.server()).map_err(io::Error::other)?;
+                let tls = shake_hands(tls, &socket)?;
+                chain.extend_from_slice(tls.peer_certificates().unwrap_or_default());
                 Box::new(StreamOwned::new(tls, socket))
             }
         };
         let mut connection = self.connection(stream, settings);
-        let magic = connection.read().inspect_err(|error| connection.deliver_alert(error))?;
-        if magic != self.service.magic {
+        if connection.read()? != self.service.magic {
             let program = self.service.program;
             return connection.refuse(&format!("this port is for {program} of the same version"));
         }
@@ -235,13 +237,31 @@ impl Login {
         };
         let proof = token.sign(SERVER, &challenges);
         connection.send(&Greeting::Welcome(proof, welcome))?;
-        connection.admission = Some(Admission { token: self.token.clone(), challenges, tag });
+        let Login { token, tls, .. } = self.clone();
+        let verified = Verified::default();
+        connection.admission = Some(Admission { token, challenges, tag, tls, chain, verified });
         connection.set_timeout(IDLE_TIMEOUT).map(|()| connection)
     }
 
     fn connection(&self, stream: Box<dyn Stream>, socket: TcpStream) -> Connection {
         Connection { stream, socket, max_frame: self.service.max_frame, admission: None }
     }
+}
+
+/// Runs the node's side of TLS until the client has proved its certificate.
+fn shake_hands(tls: &Credentials, mut socket: &TcpStream) -> io::Result<ServerConnection> {
+    let mut connection = ServerConnection::new(tls.server()).map_err(io::Error::other)?;
+    while connection.is_handshaking() {
+        let Err(error) = connection.complete_io(&mut socket) else { continue };
+        if error.kind() == ErrorKind::InvalidData {
+            // The client already sends its first bytes, and a reset would destroy the alert that
+            // tells it why it is refused.
+            _ = socket.shutdown(Shutdown::Write);
+            _ = socket.read(&mut [0; MAX_TLS_RECORD]);
+        }
+        return Err(error);
+    }
+    Ok(connection)
 }
 
 fn configure(socket: &TcpStream, timeout: Duration) -> io::Result<()> {

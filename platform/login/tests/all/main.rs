@@ -30,14 +30,13 @@ fn log_in(client: Login, server: Login) -> io::Result<()> {
 }
 
 /// Returns the client's and the server's end of a new connection.
-fn connect(client: &Token, server: &Token) -> (Connection, Connection) {
+fn connect(client: Login, server: Login) -> (Connection, Connection) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let server = plain(server);
     let accepted = thread::spawn(move || {
         listener.incoming().flatten().find_map(|it| server.accept(it, &()).ok()).unwrap()
     });
-    let (connection, ()) = plain(client).connect(&address, Duration::from_secs(60)).unwrap();
+    let (connection, ()) = client.connect(&address, Duration::from_secs(60)).unwrap();
     (connection, accepted.join().unwrap())
 }
 
@@ -46,7 +45,7 @@ fn deliver((client, server): &mut (Connection, Connection)) -> io::Result<u8> {
     server.receive()
 }
 
-fn wait_until(event: &str, has_happened: impl Fn() -> bool) {
+fn wait_until(event: &str, mut has_happened: impl FnMut() -> bool) {
     let began = Instant::now();
     while !has_happened() {
         assert!(began.elapsed() < Duration::from_secs(60), "It waits in vain for {event}.");
@@ -117,7 +116,7 @@ fn a_server_whose_file_is_deleted_admits_nobody() {
     fs::write(&file, &secret).unwrap();
     let token = Token::read(file.path()).unwrap();
     let client = token.forms().next().unwrap();
-    let mut open = connect(&client, &token);
+    let mut open = connect(plain(&client), plain(&token));
     file.close().unwrap();
     wait_until("a refusal", || log_in(plain(&client), plain(&token)).is_err());
     deliver(&mut open).expect_err("An open connection ends too.");
@@ -131,8 +130,8 @@ fn only_the_connections_of_a_removed_token_end() {
     fs::write(&file, format!("{old}\n{new}\n")).unwrap();
     let server = Token::read(file.path()).unwrap();
     let [old_client, new_client] = [&old, &new].map(|text| read(text.as_bytes()));
-    let mut revoked = connect(&old_client, &server);
-    let mut rightful = connect(&new_client, &server);
+    let mut revoked = connect(plain(&old_client), plain(&server));
+    let mut rightful = connect(plain(&new_client), plain(&server));
     assert_eq!(deliver(&mut revoked).unwrap(), 7);
     fs::write(&file, &new).unwrap();
     wait_until("the reload", || !server.has_signed(7, b"plan", &old_client.sign(7, b"plan")));
@@ -150,4 +149,24 @@ fn a_client_logs_in_with_a_token_that_it_has_just_got() {
     let client = Token::read(file.path()).unwrap();
     fs::write(&file, new).unwrap();
     log_in(plain(&client), plain(&server)).unwrap();
+}
+
+#[test]
+fn a_connection_ends_when_its_authority_is_removed() {
+    let [own, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [files, stranger] = [&own, &other]
+        .map(|it| TlsFiles::self_signed(it.path(), vec!["127.0.0.1".into()]).unwrap());
+    let trusted = own.path().join("trusted");
+    fs::copy(&files.certificate, &trusted).unwrap();
+    let (certificate, key) = (Some(files.certificate), Some(files.key));
+    let token = Token::ephemeral();
+    let with = |tls: Result<_, String>| Login { tls: tls.unwrap(), ..plain(&token) };
+    let server = with(Credentials::for_port(&certificate, &key, &Some(trusted.clone())));
+    let client = with(Credentials::for_caller(&certificate, &key, &certificate));
+    let mut open = connect(client, server);
+    assert_eq!(deliver(&mut open).unwrap(), 7);
+
+    fs::copy(stranger.certificate, trusted).unwrap();
+    wait_until("the end of the connection", || deliver(&mut open).is_err());
+    assert_eq!(open.1.send(&7_u8).unwrap_err().to_string(), "its certificate is revoked");
 }

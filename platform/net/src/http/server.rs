@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::error::Error;
+use std::future::pending;
 use std::io::{self, Cursor, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use tokio_util::either::Either;
 
 use crate::limited_port::LimitedPort;
 use crate::linger::linger;
-use crate::tls::{Acceptor, TlsStream};
+use crate::tls::{Acceptor, Revocation, TlsStream};
 
 /// The time for which a server discards what a client still sends after the last response.
 const LINGER: Duration = Duration::from_secs(10);
@@ -185,8 +186,12 @@ impl Server {
             let speak = speak.clone();
             tokio::spawn(async move {
                 let served = async move {
-                    let stream = server.secure(stream).await?;
-                    speak(server, stream, connection).await
+                    let (stream, revocation) = server.secure(stream).await?;
+                    tokio::select! {
+                        biased;
+                        () = revocation => Ok(()),
+                        spoken = speak(server, stream, connection) => spoken,
+                    }
                 };
                 // A client may leave at any time, so an error of its connection is no event.
                 tokio::select! {
@@ -199,10 +204,12 @@ impl Server {
         }
     }
 
-    async fn secure(&self, stream: TcpStream) -> io::Result<Stream> {
-        let Some(tls) = &self.tls else { return Ok(Either::Left(stream)) };
+    async fn secure(&self, stream: TcpStream) -> io::Result<(Stream, Revocation)> {
+        let Some(tls) = &self.tls else { return Ok((Either::Left(stream), Box::pin(pending()))) };
         let log = |why: &io::Error| tracing::debug!(event = "tls", "a client is refused: {why}");
-        Ok(Either::Right(Box::new(tls.accept(stream).await.inspect_err(log)?)))
+        let stream = tls.accept(stream).await.inspect_err(log)?;
+        let revocation = tls.revocation(&stream);
+        Ok((Either::Right(Box::new(stream)), revocation))
     }
 }
 

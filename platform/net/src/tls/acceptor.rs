@@ -1,7 +1,9 @@
 //! Establishes TLS on an accepted connection.
 
 use std::fmt;
+use std::future::pending;
 use std::io::{self, ErrorKind};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,10 +26,18 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time that a refused client has to read the alert that says why.
 const ALERT_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// A future that ends once a client's certificate is no longer trusted, as after the removal of its
+/// CA. The port then closes the connection.
+pub type Revocation = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
+
+/// The certificate of a client, and those of its intermediate CAs.
+type Chain = Vec<CertificateDer<'static>>;
+
 /// The server's side of TLS at one port.
 #[derive(Clone)]
 pub struct Acceptor {
     config: Arc<dyn Fn() -> Arc<ServerConfig> + Send + Sync>,
+    watch: Arc<dyn Fn(Chain) -> Revocation + Send + Sync>,
     protocols: Option<&'static [&'static str]>,
     timeout: Duration,
 }
@@ -35,7 +45,13 @@ pub struct Acceptor {
 impl Acceptor {
     /// Returns an acceptor that calls `config` for each connection, so certificates can change.
     pub fn new(config: impl Fn() -> Arc<ServerConfig> + Send + Sync + 'static) -> Acceptor {
-        Acceptor { config: Arc::new(config), protocols: None, timeout: HANDSHAKE_TIMEOUT }
+        let watch = Arc::new(|_| -> Revocation { Box::pin(pending()) });
+        Acceptor { config: Arc::new(config), watch, protocols: None, timeout: HANDSHAKE_TIMEOUT }
+    }
+
+    /// Lets `watch` tell when the certificates of a client are revoked.
+    pub fn watching(self, watch: impl Fn(Chain) -> Revocation + Send + Sync + 'static) -> Acceptor {
+        Acceptor { watch: Arc::new(watch), ..self }
     }
 
     /// Offers these protocols by ALPN, in place of those of the configuration.
@@ -75,6 +91,12 @@ impl Acceptor {
         // In TLS 1.3, a client sends its request before it learns that its certificate is refused.
         linger(stream, ALERT_TIMEOUT).await;
         Err(io::Error::new(ErrorKind::PermissionDenied, explain_io(&error)))
+    }
+
+    /// Returns the revocation of a connection. It never comes for a client without a certificate.
+    pub fn revocation<S>(&self, stream: &TlsStream<S>) -> Revocation {
+        let (_, connection) = stream.get_ref();
+        (self.watch)(connection.peer_certificates().unwrap_or_default().to_vec())
     }
 }
 

@@ -2,9 +2,7 @@
 
 mod acceptor;
 mod explain;
-mod revocation;
 
-pub use acceptor::{Acceptor, FIRST_BYTE, client_certificate};
+pub use acceptor::{Acceptor, FIRST_BYTE, Revocation, client_certificate};
 pub use explain::{explain, explain_io};
-pub use revocation::{Trust, TrustedCas};
 pub use tokio_rustls::server::TlsStream;

@@ -39,6 +39,13 @@ pub struct Credentials {
     loaded: Mutex<Loaded>,
 }
 
+/// The withdrawals that a client's certificate has survived. A new connection begins with none,
+/// because its handshake may have begun before the last one.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Verified {
+    withdrawals: u64,
+}
+
 /// Where credentials come from.
 #[derive(Debug)]
 struct Source {
@@ -183,22 +190,31 @@ impl Credentials {
     /// Returns within a second after a change of the files has revoked this chain of a client, or
     /// has removed its authority. It never returns for a client without a certificate.
     pub async fn wait_for_revocation(&self, chain: &[CertificateDer<'_>]) {
-        let [leaf, intermediates @ ..] = chain else { return std::future::pending().await };
-        // The handshake may have begun before the last withdrawal.
-        let mut seen = 0;
-        loop {
-            tokio::time::sleep(REVOCATION_INTERVAL).await;
-            let verifier = {
-                let loaded = self.recent();
-                if std::mem::replace(&mut seen, loaded.withdrawals) == loaded.withdrawals {
-                    continue;
-                }
-                self.source.verifier_of_callers(&loaded.keys, &loaded.revoked)
-            };
-            if verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
-                return;
-            }
+        if chain.is_empty() {
+            return std::future::pending().await;
         }
+        let mut verified = Verified::default();
+        while !self.has_revoked(chain, &mut verified) {
+            tokio::time::sleep(REVOCATION_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether a change of the files has revoked this chain of a client, or has removed its
+    /// authority. A connection keeps `verified`, so that only such a change costs a signature.
+    pub fn has_revoked(&self, chain: &[CertificateDer<'_>], verified: &mut Verified) -> bool {
+        let [leaf, intermediates @ ..] = chain else { return false };
+        let loaded = self.recent();
+        let current = Verified { withdrawals: loaded.withdrawals };
+        if *verified == current {
+            return false;
+        }
+        let verifier = self.source.verifier_of_callers(&loaded.keys, &loaded.revoked);
+        drop(loaded);
+        if verifier.verify_client_cert(leaf, intermediates, UnixTime::now()).is_err() {
+            return true;
+        }
+        *verified = current;
+        false
     }
 
     /// Returns how often a change of the files has removed an authority or revoked a certificate.

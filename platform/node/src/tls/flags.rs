@@ -51,8 +51,13 @@ impl Credentials {
         Ok(Some(Arc::new(loaded.map_err(|error| error.to_string())?)))
     }
 
-    /// Returns an acceptor that gives each new connection the current content of the files.
+    /// Returns an acceptor that gives each new connection the current content of the files, and tells
+    /// an open one when they have revoked its certificate.
     pub fn acceptor(self: Arc<Credentials>) -> Acceptor {
-        Acceptor::new(move || self.server())
+        let watcher = self.clone();
+        Acceptor::new(move || self.server()).watching(move |chain| {
+            let watcher = watcher.clone();
+            Box::pin(async move { watcher.wait_for_revocation(&chain).await })
+        })
     }
 }

@@ -12,7 +12,7 @@ mod self_signed;
 mod verifier;
 
 pub use certificate::Certificate;
-pub use credentials::Credentials;
+pub use credentials::{Credentials, Verified};
 pub use files::TlsFiles;
 pub use net::tls::{explain, explain_io};
 pub use pins::Pins;

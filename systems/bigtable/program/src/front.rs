@@ -62,7 +62,13 @@ impl Front {
             return Ok(());
         };
         let refused = |why: &io::Error| tracing::debug!("a client is refused: {why}");
-        self.server.serve(tls.accept(stream).await.inspect_err(refused)?).await;
+        let stream = tls.accept(stream).await.inspect_err(refused)?;
+        let revocation = tls.revocation(&stream);
+        tokio::select! {
+            biased;
+            () = revocation => {}
+            () = self.server.serve(stream) => {}
+        }
         Ok(())
     }
 }

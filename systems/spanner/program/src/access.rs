@@ -1,6 +1,5 @@
 //! The flags that decide who may connect, and whether connections are encrypted.
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -10,10 +9,9 @@ use commands::file;
 use commands::system::Logins;
 use gss::{Service, UserNames};
 use net::Reloading;
-use net::tls::{Acceptor, TlsStream, Trust, TrustedCas};
+use net::tls::Acceptor;
 use node::tls::Credentials;
 use spanner_sql::Accounts;
-use tokio::net::TcpStream;
 
 use crate::scram::Verifier;
 use crate::users::Users;
@@ -56,20 +54,7 @@ pub struct Access {
     #[arg(long, requires = "cert_file")]
     allow_plaintext: bool,
     #[arg(skip)]
-    tls: Arc<OnceLock<Tls>>,
-}
-
-/// The server's side of TLS.
-pub struct Tls {
-    acceptor: Acceptor,
-    trusted: TrustedCas,
-}
-
-impl Tls {
-    /// Runs the handshake. Also returns the CAs on which the client relies.
-    pub async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream<TcpStream>, Trust)> {
-        self.trusted.accept(&self.acceptor, stream).await
-    }
+    tls: Arc<OnceLock<Acceptor>>,
 }
 
 impl Access {
@@ -87,10 +72,7 @@ impl Access {
         }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
-            let acceptor = credentials.acceptor().offering(&["postgresql"]);
-            let trusted =
-                TrustedCas::open(self.trusted_ca_file.as_deref()).map_err(Failure::new)?;
-            _ = self.tls.set(Tls { acceptor, trusted });
+            _ = self.tls.set(credentials.acceptor().offering(&["postgresql"]));
         }
         Ok(())
     }
@@ -117,7 +99,7 @@ impl Access {
     }
 
     /// Returns the server's side of TLS, if the node has a certificate.
-    pub fn tls(&self) -> Option<&Tls> {
+    pub fn tls(&self) -> Option<&Acceptor> {
         self.tls.get()
     }
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use commands::failure::Failure;
 use commands::system::Logins;
-use net::tls::{Acceptor, FIRST_BYTE, TlsStream, Trust, TrustedCas, client_certificate};
+use net::tls::{Acceptor, FIRST_BYTE, Revocation, TlsStream, client_certificate};
 use node::tls::{Certificate, Ciphers, Credentials, TlsFiles, TlsPolicy, TlsVersion};
 use tokio::net::TcpStream;
 use zookeeper::acl::Id;
@@ -48,13 +48,7 @@ pub struct Access {
     #[command(flatten)]
     pub login: LoginFlags,
     #[arg(skip)]
-    tls: Arc<OnceLock<ClientTls>>,
-}
-
-/// The TLS of the client ports.
-pub struct ClientTls {
-    acceptor: Acceptor,
-    trusted: TrustedCas,
+    tls: Arc<OnceLock<Acceptor>>,
 }
 
 /// A client port.
@@ -69,7 +63,7 @@ pub enum Port {
 pub enum Accepted {
     Plain(TcpStream),
     /// With the subject of the client's certificate.
-    Tls(Box<TlsStream<TcpStream>>, Option<Id>, Trust),
+    Tls(Box<TlsStream<TcpStream>>, Option<Id>, Revocation),
 }
 
 impl Access {
@@ -77,8 +71,7 @@ impl Access {
     pub fn load(&self) -> Result<(), Failure> {
         if let Some((certificate, key)) = self.cert_file.clone().zip(self.key_file.clone()) {
             let acceptor = self.open_acceptor(certificate, key).map_err(Failure::new)?;
-            let trusted = TrustedCas::open(self.trusted_ca_file.as_deref());
-            _ = self.tls.set(ClientTls { acceptor, trusted: trusted.map_err(Failure::new)? });
+            _ = self.tls.set(acceptor);
         }
         self.login.load()
     }
@@ -101,7 +94,7 @@ impl Access {
     }
 
     /// Returns the TLS if the client begins with it. The error says why it is refused.
-    pub async fn choose(&self, stream: &TcpStream, port: Port) -> io::Result<Option<&ClientTls>> {
+    pub async fn choose(&self, stream: &TcpStream, port: Port) -> io::Result<Option<&Acceptor>> {
         let needs_tls = port == Port::Secure || self.has_only_tls();
         if !needs_tls && !self.allow_plaintext {
             return Ok(None);
@@ -139,10 +132,11 @@ impl Access {
 
 impl Accepted {
     /// Establishes TLS.
-    pub async fn with_tls(stream: TcpStream, tls: &ClientTls) -> io::Result<Accepted> {
-        let (stream, trust) = tls.trusted.accept(&tls.acceptor, stream).await?;
+    pub async fn with_tls(stream: TcpStream, tls: &Acceptor) -> io::Result<Accepted> {
+        let stream = tls.accept(stream).await?;
+        let revocation = tls.revocation(&stream);
         let own = client_certificate(&stream).and_then(|der| Certificate::parse(der).ok());
         let subject = own.map(|certificate| Id::X509(certificate.distinguished_name()));
-        Ok(Accepted::Tls(Box::new(stream), subject, trust))
+        Ok(Accepted::Tls(Box::new(stream), subject, revocation))
     }
 }

@@ -81,11 +81,11 @@ async fn establish(
             let peer = Peer { port, remote, is_secure: false, subject: None, is_welcome };
             serve(front, peer, pending(), reader, writer).await
         }
-        Ok(Accepted::Tls(stream, subject, trust)) => {
+        Ok(Accepted::Tls(stream, subject, revocation)) => {
             let (reader, writer) = tokio::io::split(Buffered(stream));
             let peer = Peer { port, remote, is_secure: true, subject, is_welcome };
             let revoked = async {
-                trust.revoked().await;
+                revocation.await;
                 front.log_refusal(remote, "the CA of its certificate is no longer trusted");
             };
             serve(front, peer, revoked, reader, writer).await

@@ -191,3 +191,23 @@ fn a_client_follows_a_change_of_its_token_on_an_open_connection() {
     wait_for("the end of the old token", || old.execute(list.clone()).err());
     wait_for("the new token", || following.execute(list.clone()).ok());
 }
+
+#[test]
+fn a_connection_ends_when_its_authority_is_removed() {
+    let (services, [own, other]) = (Services::start(), [(); 2].map(|()| tempdir().unwrap()));
+    certify(own.path());
+    certify(other.path());
+    let path = |name: &str| own.path().join(name);
+    fs::copy(path("cert"), path("trusted-ca")).unwrap();
+    let flags =
+        ["cert", "key", "trusted-ca"].map(|it| format!("--{it}-file={}", path(it).display()));
+    let cluster = services.cluster(1, &flags.each_ref().map(String::as_str));
+    let tls = Credentials::for_client(Some(path("cert")), Some((path("cert"), path("key"))), false);
+    let (endpoints, tls) = (vec![cluster.endpoint(0)], Some(tls.unwrap().client()));
+    let caller = Caller::with(ClientOptions { endpoints, tls, ..Default::default() });
+    caller.create(&[]);
+
+    fs::copy(other.path().join("cert"), path("trusted-ca")).unwrap();
+    let list = Request::ListTables { prefix: "".into() };
+    wait_for("the end of the connection", || caller.execute(list.clone()).err());
+}

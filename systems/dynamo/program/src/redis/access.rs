@@ -22,12 +22,6 @@ enum Password {
     File(Reloading<Digest>),
 }
 
-/// The server's side of TLS.
-pub(super) struct Tls {
-    pub acceptor: Acceptor,
-    pub credentials: Arc<Credentials>,
-}
-
 /// The flags. Clones share the files that [`Flags::load`] reads.
 #[derive(clap::Args, Clone)]
 #[group(skip)]
@@ -52,7 +46,7 @@ pub struct Flags {
     #[arg(skip)]
     password: Arc<OnceLock<Password>>,
     #[arg(skip)]
-    tls: Arc<OnceLock<Tls>>,
+    tls: Arc<OnceLock<Acceptor>>,
 }
 
 impl Flags {
@@ -70,7 +64,7 @@ impl Flags {
         }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
-            _ = self.tls.set(Tls { acceptor: credentials.clone().acceptor(), credentials });
+            _ = self.tls.set(credentials.acceptor());
         }
         Ok(())
     }
@@ -109,7 +103,7 @@ impl Flags {
     }
 
     /// Returns the server's side of TLS, if the port has it.
-    pub(super) fn tls(&self) -> Option<&Tls> {
+    pub(super) fn tls(&self) -> Option<&Acceptor> {
         self.tls.get()
     }
 }

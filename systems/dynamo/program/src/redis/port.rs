@@ -96,16 +96,16 @@ async fn open(mut stream: TcpStream, id: u64, front: &Front, turn: &Turn) -> io:
     };
     // The first command may arrive with the end of the handshake.
     turn.set_awaits_input(true);
-    let accepted = Box::pin(tls.acceptor.accept(stream)).await;
+    let accepted = Box::pin(tls.accept(stream)).await;
     turn.set_awaits_input(false);
     match accepted {
         Ok(stream) => {
-            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+            let revocation = tls.revocation(&stream);
             let (reader, writer) = tokio::io::split(stream);
             tokio::select! {
                 biased;
                 // It comes first, so that a busy client cannot starve it.
-                () = Box::pin(tls.credentials.wait_for_revocation(&chain)) => {
+                () = revocation => {
                     front.log_refusal(remote, "its certificate is no longer valid");
                     Ok(())
                 }

@@ -8,7 +8,7 @@ use commands::failure::Failure;
 use commands::system::Logins;
 use gfs_names::{Caller, Layout};
 use net::Reloading;
-use net::tls::{Acceptor, TrustedCas};
+use net::tls::Acceptor;
 use node::tls::Credentials;
 
 use super::delegation::Token;
@@ -80,15 +80,9 @@ pub struct Access {
     #[arg(skip)]
     users: OnceLock<Arc<Reloading<Users>>>,
     #[arg(skip)]
-    tls: OnceLock<ClientTls>,
+    tls: OnceLock<Acceptor>,
     #[arg(skip)]
     negotiator: OnceLock<Negotiator>,
-}
-
-/// The TLS of the port.
-pub(super) struct ClientTls {
-    pub acceptor: Acceptor,
-    pub trusted: TrustedCas,
 }
 
 /// The proof of a user's name that a request brings besides its parameters.
@@ -123,9 +117,7 @@ impl Access {
         }
         let tls = Credentials::for_port(&self.cert_file, &self.key_file, &self.trusted_ca_file);
         if let Some(credentials) = tls.map_err(Failure::new)? {
-            let acceptor = credentials.acceptor().offering(&["http/1.1"]);
-            let trusted = TrustedCas::open(self.trusted_ca_file.as_deref());
-            _ = self.tls.set(ClientTls { acceptor, trusted: trusted.map_err(Failure::new)? });
+            _ = self.tls.set(credentials.acceptor().offering(&["http/1.1"]));
         }
         // The first request should not wait for this.
         self.caller(self.superuser());
@@ -194,7 +186,7 @@ impl Access {
     }
 
     /// Returns the server's side of TLS, if the port has it.
-    pub(super) fn tls(&self) -> Option<&ClientTls> {
+    pub(super) fn tls(&self) -> Option<&Acceptor> {
         self.tls.get()
     }
 

@@ -5,13 +5,13 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, Fuse, FusedFuture, FutureExt};
+use futures_util::future::{Fuse, FusedFuture, FutureExt};
 use http_body_util::BodyExt;
 use hyper::StatusCode;
 use hyper::body::Incoming;
 use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT, WWW_AUTHENTICATE};
 use net::http::Server;
-use net::tls::client_certificate;
+use net::tls::{Revocation, client_certificate};
 use node::tls::Certificate;
 use spans::Span;
 use spans::responses::{self, Outcome};
@@ -37,7 +37,7 @@ const MAX_BUFFER: usize = 512 << 10;
 struct Impatient<S> {
     stream: S,
     stall: Option<Pin<Box<Sleep>>>,
-    revocation: Option<Fuse<BoxFuture<'static, ()>>>,
+    revocation: Option<Fuse<Revocation>>,
 }
 
 /// Serves one connection until its client leaves.
@@ -46,9 +46,10 @@ pub async fn serve(access: &Access, stream: TcpStream, files: &FileSystem) -> io
     let mut port = Port { access, files, address, has_tls: false, certificate: None };
     let stream = Impatient { stream, stall: None, revocation: None };
     let Some(tls) = access.tls() else { return converse(&port, stream).await };
-    let (mut stream, trust) = tls.trusted.accept(&tls.acceptor, stream).await?;
+    let mut stream = tls.accept(stream).await?;
+    let revocation = tls.revocation(&stream);
     let (socket, _) = stream.get_mut();
-    socket.revocation = Some(trust.revoked().boxed().fuse());
+    socket.revocation = Some(revocation.fuse());
     let certificate = client_certificate(&stream).and_then(|der| Certificate::parse(der).ok());
     port.certificate = certificate.and_then(|it| it.common_name().map(String::from));
     port.has_tls = true;

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use net::tls::Trust;
+use net::tls::Revocation;
 use spanner_sql::Accounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -16,8 +16,8 @@ use crate::scram::{self, Challenge, MECHANISM};
 /// A connection whose encryption is settled.
 pub struct Opened {
     pub stream: Box<dyn Stream>,
-    /// The CAs on which the client relies, if it uses TLS.
-    pub trust: Option<Trust>,
+    /// The end of the trust in its certificate. It is `None` without TLS.
+    pub revocation: Option<Revocation>,
     /// The first packet after that.
     pub packet: Result<Opening, Malformed>,
 }
@@ -34,7 +34,7 @@ pub async fn open(mut stream: TcpStream, access: &Access) -> io::Result<Opened> 
         let packet = read_packet(&mut stream).await?;
         let is_request = matches!(packet, Ok(Opening::Tls | Opening::Gssapi));
         if !is_request || declined.contains(&packet) {
-            return Ok(Opened { stream: Box::new(stream), trust: None, packet });
+            return Ok(Opened { stream: Box::new(stream), revocation: None, packet });
         }
         if let Some(tls) = access.tls().filter(|_| packet == Ok(Opening::Tls)) {
             stream.write_all(b"S").await?;
@@ -43,9 +43,10 @@ pub async fn open(mut stream: TcpStream, access: &Access) -> io::Result<Opened> 
         stream.write_all(b"N").await?;
         declined.push(packet);
     };
-    let (mut stream, trust) = tls.accept(stream).await?;
+    let mut stream = tls.accept(stream).await?;
+    let revocation = tls.revocation(&stream);
     let packet = read_packet(&mut stream).await?;
-    Ok(Opened { stream: Box::new(stream), trust: Some(trust), packet })
+    Ok(Opened { stream: Box::new(stream), revocation: Some(revocation), packet })
 }
 
 /// Settles the version of the protocol, and checks the client's ticket or password if it needs one.

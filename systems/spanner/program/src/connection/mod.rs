@@ -13,7 +13,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use net::tls::Trust;
+use net::tls::Revocation;
 use socket2::{SockRef, TcpKeepalive};
 use spanner_sql::{Accounts, Error, Session};
 use tokio::net::TcpStream;
@@ -44,8 +44,8 @@ struct Admission {
     accounts: Accounts,
     /// Whether its user is one of the users file.
     is_listed: bool,
-    /// The CAs on which the client relies, if it uses TLS.
-    trust: Option<Trust>,
+    /// The end of the trust in its certificate. It is `None` without TLS.
+    revocation: Option<Revocation>,
 }
 
 /// The reason why a connection ends.
@@ -82,7 +82,7 @@ pub async fn serve(
     SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE)?;
     let (remote, deadline) = (stream.peer_addr()?, Instant::now() + LOGIN_TIMEOUT);
     let addresses = [remote, stream.local_addr()?];
-    let Opened { stream, trust, packet } =
+    let Opened { stream, revocation, packet } =
         timeout_at(deadline, login::open(stream, &flags.access)).await??;
     let (input, mut output) = socket::split(stream);
     let end = match packet {
@@ -90,7 +90,7 @@ pub async fn serve(
             front.cancel(key).await;
             End::Closed
         }
-        Ok(Opening::Startup(_)) if flags.access.needs_tls() && trust.is_none() => {
+        Ok(Opening::Startup(_)) if flags.access.needs_tls() && revocation.is_none() => {
             End::fatal("28000", "this node needs TLS: connect with sslmode=verify-full")
         }
         Ok(Opening::Startup(startup)) => {
@@ -104,7 +104,7 @@ pub async fn serve(
                 if is_listed {
                     accounts.note_listed_user();
                 }
-                Ok(Admission { accounts, is_listed, trust })
+                Ok(Admission { accounts, is_listed, revocation })
             };
             match timeout_at(deadline, login).await? {
                 Ok(admission) => {
@@ -139,7 +139,7 @@ pub async fn serve(
 
 async fn run_session(
     startup: &Startup,
-    Admission { accounts, is_listed, trust }: Admission,
+    Admission { accounts, is_listed, revocation }: Admission,
     addresses: [SocketAddr; 2],
     flags: &Spanner,
     front: &Front,
@@ -165,8 +165,8 @@ async fn run_session(
         terminate("its user was removed").await
     };
     let distrust = async {
-        match trust {
-            Some(trust) => trust.revoked().await,
+        match revocation {
+            Some(revocation) => revocation.await,
             None => pending().await,
         }
         terminate("the CA of its certificate is no longer trusted").await
