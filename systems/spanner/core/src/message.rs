@@ -257,7 +257,8 @@ pub struct Reads {
     pub locker: Option<(Contender, Lock)>,
     /// The time that they read. With locks, no commit up to this time may change what they return.
     pub at: Timestamp,
-    /// The gateway's `latest` at the start of the call.
+    /// The gateway's `latest` at the start of the call. With locks, a time before `at` is that of
+    /// [`spanner_keys::View::Lasting`]: release 5 could not decode another field.
     pub now: Timestamp,
     pub known: Timestamp,
     pub reads: Vec<Read>,

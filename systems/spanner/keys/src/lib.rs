@@ -102,8 +102,13 @@ pub enum View {
     /// this time has written one of its keys.
     Unchanged(SessionNumber, Timestamp),
     /// Like `Locked`, but a read that finds nothing takes no lock, and waits only as `Strong` does.
-    /// While a node runs release 4, it is `Locked`.
+    /// A row that is [replaced](View::Lasting) during the call counts as missing. While a node runs
+    /// release 4, it is `Locked`.
     Present(Transaction, Lock),
+    /// Like `Locked`, for a [`PATIENT`] transaction that has seen some rows at this time. A
+    /// [`Read::Get`] finds nothing if its row has been *replaced* since: a commit has removed that
+    /// key, or the same key followed by one or two zeros. A leader of release 5 finds the new row.
+    Lasting(Transaction, Lock, Timestamp),
 }
 
 impl View {
@@ -112,6 +117,7 @@ impl View {
         match self {
             View::Locked(transaction, lock)
             | View::Present(transaction, lock)
+            | View::Lasting(transaction, lock, _)
             | View::Tried(transaction, lock)
             | View::Peeked(transaction, lock) => Some((transaction, lock)),
             View::Strong | View::At(_) | View::Unlocked(..) | View::Unchanged(..) => None,
@@ -166,6 +172,11 @@ impl Read {
 /// Returns the first key after another one.
 pub fn successor(key: &[u8]) -> Bytes {
     [key, &[0]].concat().into()
+}
+
+/// Returns whether the removal of a key shows that a row is [replaced](View::Lasting).
+pub fn marks_replacement(key: &[u8], row: &[u8]) -> bool {
+    matches!(key.strip_prefix(row), Some([] | [0] | [0, 0]))
 }
 
 /// A read of a span.

@@ -211,7 +211,7 @@ impl ModelMap {
     ) -> Result<Response, Stop> {
         let at = view.time().unwrap_or(self.floor);
         self.floor = self.floor.max(at);
-        let (pages, mut spans): (Vec<Page>, Vec<Span>) =
+        let (mut pages, mut spans): (Vec<Page>, Vec<Span>) =
             reads.iter().map(|read| self.versions.read(read, at, self.page_keys)).unzip();
         spans.iter().try_for_each(|span| self.versions.check_fences(span, known, at))?;
         let Some((transaction, lock)) = view.locker() else {
@@ -229,6 +229,10 @@ impl ModelMap {
         } else if matches!(view, View::Present(..)) {
             let mut pages = pages.iter();
             spans.retain(|_| pages.next().is_some_and(|page| !page.rows.is_empty()));
+        } else if let View::Lasting(.., since) = view {
+            for page in &mut pages {
+                page.rows.retain(|(key, _)| !self.versions.is_replaced(key, since));
+            }
         }
         match self.lock(now, call, transaction, &spans, lock) {
             // The older transaction may wait for the session that has made this call.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use bytes::Bytes;
-use spanner_keys::{Filters, Page, Read, Refusal, Span, Timestamp, Write};
+use spanner_keys::{Filters, Page, Read, Refusal, Span, Timestamp, Write, marks_replacement};
 use spanner_sql::{CATALOG_END, RowFilters, count_chunks};
 
 type Values = Vec<(Timestamp, Option<Bytes>)>;
@@ -53,6 +53,12 @@ impl Versions {
             }
         }
         (page, passed)
+    }
+
+    /// Returns whether a row has been [replaced](spanner_keys::View::Lasting) after a time.
+    pub fn is_replaced(&self, row: &Bytes, since: Timestamp) -> bool {
+        let keys = self.keys.range::<Bytes, _>(row..).take_while(|it| marks_replacement(it.0, row));
+        keys.flat_map(|it| it.1).any(|(time, value)| *time > since && value.is_none())
     }
 
     /// Fails if a span has a fence after `known`, and not after `at`.

@@ -39,6 +39,8 @@ pub(super) struct Reading {
     attempt: Option<Attempt>,
     /// The time after which none of its keys may have changed.
     unchanged_since: Option<Timestamp>,
+    /// The time after which a replaced row counts as missing.
+    lasting_since: Option<Timestamp>,
     at: Timestamp,
     now: Timestamp,
     known: Timestamp,
@@ -84,6 +86,7 @@ impl Reading {
                 _ => None,
             },
             unchanged_since: if let View::Unchanged(_, time) = view { Some(time) } else { None },
+            lasting_since: if let View::Lasting(.., time) = view { Some(time) } else { None },
             at,
             now,
             known,
@@ -189,7 +192,8 @@ impl Gateway {
             };
             let count = reading.todo.iter().take_while(fits).count();
             let places = Vec::from_iter(reading.todo.drain(..count));
-            let Reading { locker, at, now, known, .. } = *reading;
+            let Reading { locker, at, known, .. } = *reading;
+            let now = reading.lasting_since.map_or(reading.now, |since| since.min(reading.now));
             let reads = places.iter().map(|place| reading.reads[*place].clone()).collect();
             if let Some(open) = locker.and_then(|(it, _)| self.transactions.get_mut(&it.id.number))
             {

@@ -45,7 +45,7 @@ impl Leader {
                 Err(_) if place > 0 && pins.len() >= cx.local.settings.batches.pins => break,
                 Err(fetches) => return self.await_read(fetches, parked, cx),
             };
-            let Some(Seen { page, passed, newest }) = seen else { return Progress::Drop };
+            let Some(Seen { mut page, passed, newest }) = seen else { return Progress::Drop };
             let mut lock = None;
             let is_absent = attempt == Some(Attempt::Present) && page.rows.is_empty();
             if let Some(locker @ (owner, mode)) = reads.locker
@@ -63,9 +63,11 @@ impl Leader {
                         continue;
                     }
                 }
-                if attempt != Some(Attempt::Peek) {
-                    lock = Some((owner, mode, target));
+                let since = lasting_since(reads, attempt).filter(|since| newest > *since);
+                if let Err(fetches) = drop_replaced(&range, (read, &mut page), since, parked, cx) {
+                    return self.await_read(fetches, parked, cx);
                 }
+                lock = takes_lock(attempt, &page).then_some((owner, mode, target));
             } else if !self.may_pass(reads, &passed, parked, cx) {
                 return Progress::Wait;
             }
@@ -255,6 +257,38 @@ fn read_first(
             }
             Err(reader.into_fetches())
         }
+    }
+}
+
+/// Returns the time after which a replaced row counts as missing, if these locking reads have one.
+fn lasting_since(reads: &Reads, attempt: Option<Attempt>) -> Option<Timestamp> {
+    (attempt == Some(Attempt::Present) || reads.now < reads.at).then_some(reads.now)
+}
+
+/// Empties the page of a single key if its row has been replaced after a time.
+fn drop_replaced(
+    range: &Range,
+    (read, page): (&Read, &mut Page),
+    since: Option<Timestamp>,
+    parked: &Parked,
+    cx: &mut Context<'_, impl Parent>,
+) -> Result<(), Vec<Fetch>> {
+    let (Read::Get(key), Some(since)) = (read, since) else { return Ok(()) };
+    let mut reader = Reader::new(cx.engine.cache(), &parked.needs.pins);
+    match range.is_replaced(key, since, &mut reader) {
+        Ok(true) => page.rows.clear(),
+        Ok(false) => {}
+        Err(Missing { .. }) => return Err(reader.into_fetches()),
+    }
+    Ok(())
+}
+
+/// Returns whether a read with this result takes its lock, which is free.
+fn takes_lock(attempt: Option<Attempt>, page: &Page) -> bool {
+    match attempt {
+        None | Some(Attempt::Take) => true,
+        Some(Attempt::Peek) => false,
+        Some(Attempt::Present) => !page.rows.is_empty(),
     }
 }
 

@@ -230,7 +230,12 @@ impl Leader {
             self.pause_until = now + settings.retry;
             key = cx.range.middle();
         }
-        key.filter(|key| *key > span.start && span.contains(key))
+        // The keys that show the replacement of a row must stay in its range.
+        let mut key = key?;
+        while key.ends_with(&[0]) {
+            key.truncate(key.len() - 1);
+        }
+        (key > span.start && span.contains(&key)).then_some(key)
     }
 
     fn split(&mut self, key: Bytes, is_pinned: bool, cx: &mut Context<'_, impl Parent>) {

@@ -10,9 +10,11 @@ use core::ops::ControlFlow;
 use bytes::Bytes;
 use lsm::tree::{Missing, Reader};
 use spanner_keys::changes::TimeBounds;
-use spanner_keys::{Filters, Page, Read, Reducer, Refusal, Scan, Span, Timestamp, feed};
+use spanner_keys::{
+    Filters, Page, Read, Reducer, Refusal, Scan, Span, Timestamp, feed, marks_replacement,
+};
 
-use super::versions::{Entry, bounds_of, is_cleared, position, revision_of, time_of};
+use super::versions::{Entry, LATEST, bounds_of, is_cleared, position, revision_of, time_of};
 use super::{Range, Target};
 use crate::settings::Settings;
 use crate::spans::{Keys, between};
@@ -170,6 +172,30 @@ impl Range {
         let latest = Timestamp(u64::MAX);
         let entry = self.versions.get(position(key, latest), reader)?;
         Ok(entry.filter(|it| self.visible_value(it, latest).is_some()).as_ref().map(time_of))
+    }
+
+    /// Returns whether a row has been [replaced](spanner_keys::View::Lasting) after a time.
+    pub(crate) fn is_replaced<'a>(
+        &'a self,
+        row: &[u8],
+        since: Timestamp,
+        reader: &mut Reader<'a>,
+    ) -> Result<bool, Missing> {
+        let mut is_replaced = false;
+        self.versions.visit_after(
+            revision_of(since),
+            position(row, LATEST),
+            None,
+            reader,
+            |it| {
+                if !marks_replacement(it.key(), row) {
+                    return ControlFlow::Break(());
+                }
+                is_replaced |= it.value().is_none() && time_of(&it) > since;
+                ControlFlow::Continue(())
+            },
+        )?;
+        Ok(is_replaced)
     }
 
     /// Returns whether it has any version from one key to another, even a removal.

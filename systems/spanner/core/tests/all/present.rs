@@ -1,7 +1,7 @@
 //! Stories of a read that locks only a row that it finds.
 
 use spanner::Message;
-use spanner_keys::{Lock, PATIENT, Request, Transaction, View, Write};
+use spanner_keys::{Lock, PATIENT, Request, Response, Transaction, View, Write};
 
 use crate::cluster::{Cluster, KNOWS_RELEASE_5, bytes, commit, exclusive, get, put, value};
 use crate::commits::two_ranges;
@@ -64,4 +64,28 @@ fn a_node_of_release_4_gets_an_ordinary_locking_read() {
     let transaction = patient(&mut cluster);
     assert_eq!(cluster.get(0, present(transaction), "z").as_deref(), Some("0"));
     cluster.call(0, Request::Abort(transaction.number)).unwrap();
+}
+
+#[test]
+fn a_row_that_is_replaced_during_the_wait_is_missing() {
+    let replacement = vec![put("a", "1"), Write::Delete(bytes("a\0\0"))];
+    for (writes, left) in [(replacement, None), (vec![put("a", "1")], Some("1"))] {
+        for has_snapshot in [false, true] {
+            let mut cluster = two_ranges(None);
+            let [first, second, third] = [(); 3].map(|()| patient(&mut cluster));
+            let Ok(Response::Read { at: Some(time), .. }) = cluster.call(2, get(View::Strong, "a"))
+            else {
+                panic!("A read without locks has a time.");
+            };
+            let lasting = View::Lasting(second, Lock::Exclusive, time);
+            cluster.get(1, exclusive(first), "a");
+            let ticket =
+                cluster.submit(2, get(if has_snapshot { lasting } else { present(second) }, "a"));
+            cluster.run_for(1000);
+            cluster.call(1, commit(first, writes.clone())).unwrap();
+            assert_eq!(value(cluster.finish(ticket)).as_deref(), left);
+            cluster.call(2, Request::Abort(second.number)).unwrap();
+            assert_eq!(cluster.get(0, present(third), "a").as_deref(), Some("1"));
+        }
+    }
 }

@@ -220,3 +220,27 @@ fn a_deadlock_through_the_step_of_a_sequence_ends() {
     assert_eq!(older.responses(), "E:40P01 Z:E");
     assert_eq!(younger.responses(), "C:INSERT_0_1 C:COMMIT Z:I");
 }
+
+#[test]
+fn an_update_of_one_key_that_has_waited_skips_a_new_row_with_that_key() {
+    let cluster = cluster(1, &["--postgres"]);
+    let [mut holder, mut waiter] = [(); 2].map(|()| Client::new(&cluster.endpoint(0)));
+    holder.rows("CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)");
+    let replacement = "DELETE FROM t WHERE k = 1; INSERT INTO t VALUES (1, 0)";
+    for (change, statement, outcome) in [
+        (replacement, "UPDATE t SET v = v + 1 WHERE k = 1", "UPDATE 0"),
+        (replacement, "SELECT FROM t WHERE k = 1 FOR UPDATE", "SELECT 0"),
+        ("UPDATE t SET v = 5", "UPDATE t SET v = v + 1 WHERE k = 1", "UPDATE 1"),
+    ] {
+        holder.rows(&format!("BEGIN; {change}"));
+        waiter.query(statement).flush();
+        wait_for_waits(&cluster, 1);
+        holder.rows("COMMIT");
+        let responses = waiter.responses();
+        assert!(responses.contains(outcome), "{change}; {statement}: {responses}");
+        wait_for_waits(&cluster, 0);
+    }
+    // A row that is replaced before a statement begins is an ordinary one.
+    holder.rows(replacement);
+    assert_eq!(waiter.rows("UPDATE t SET v = v + 1 WHERE k = 1 RETURNING v"), "1");
+}

@@ -66,6 +66,7 @@ pub fn bind_body(
             types: types.clone(),
             parameters: heading.parameters,
             preference: program.preference,
+            is_lenient: heading.is_lenient,
             widths: routine.widths.clone(),
             ..Variables::default()
         });
@@ -107,13 +108,17 @@ pub fn heading(
         0 => Returned::Value,
         _ => Returned::Outputs,
     };
-    let name = object.name.clone();
-    let Routine { returns_set, is_standard, .. } = *routine;
-    let hidden_types = Vec::new();
-    Ok((
-        Heading { name, variables, parameters, returns_set, result, is_standard, hidden_types },
-        types,
-    ))
+    let heading = Heading {
+        name: object.name.clone(),
+        variables,
+        parameters,
+        returns_set: routine.returns_set,
+        result,
+        is_standard: routine.is_standard,
+        is_lenient: routine.is_lenient(),
+        hidden_types: Vec::new(),
+    };
+    Ok((heading, types))
 }
 
 /// Removes the position of an error, which is not one in the client's text.

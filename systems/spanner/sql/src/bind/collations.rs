@@ -46,7 +46,7 @@ impl Binder<'_> {
     pub(super) fn check_operand(&self, how: Comparison, operand: &Typed) -> Result<()> {
         match how {
             Comparison::Equal | Comparison::NotEqual => Ok(()),
-            _ => self.check_collation(operand),
+            _ => self.check_known_order(operand.ty).and_then(|()| self.check_collation(operand)),
         }
     }
 

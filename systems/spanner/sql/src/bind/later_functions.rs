@@ -1,6 +1,6 @@
 //! The built-in functions that release 4 lacked. A user may have written one of the same name,
-//! and a call in a routine that meant the user's function keeps that meaning. A function of an
-//! extension is no part of `pg_catalog`, so the user's wins in every text.
+//! and a call that meant the user's function keeps that meaning: in a lenient routine, and for a
+//! function of an extension also in a view.
 
 use spanner_values::{Type, is_in_postgres};
 
@@ -19,7 +19,7 @@ pub(super) fn is_later(name: &str) -> bool {
     NAMES.split(' ').any(|it| it == name)
 }
 
-/// Returns whether a routine that accepts an unqualified call hides the built-in function.
+/// Returns whether a routine that accepts a call in such a text hides the built-in function.
 pub(super) fn hides_built_in(name: &str, routine: &Routine, is_in_routine: bool) -> bool {
     let is_later_type = |oid: u32| [Type::TsVector.oid(), Type::TsQuery.oid()].contains(&oid);
     // A view needs no exception: it has the schema of each routine whose name is in `pg_catalog`.

@@ -228,8 +228,8 @@ pub struct Binder<'a> {
     pub sequence_calls: sequence_calls::SequenceCalls,
     /// The names of the routine whose statement is being bound.
     pub variables: Option<Variables>,
-    /// Whether a routine runs the definition that is being bound.
-    pub is_in_routine: bool,
+    /// Whether the text belongs to a [lenient](crate::catalog::Routine::is_lenient) routine.
+    pub is_lenient: bool,
     /// The queries of each WITH RECURSIVE that is being bound.
     recursive_names: Vec<String>,
     /// The locking clauses of enclosing queries that apply to the next query.
@@ -286,7 +286,7 @@ impl<'a> Binder<'a> {
             is_over_table: false,
             sequence_calls: Default::default(),
             variables: None,
-            is_in_routine: false,
+            is_lenient: false,
             recursive_names: Vec::new(),
             inherited_locks: Vec::new(),
             deepest: 0,

@@ -188,11 +188,7 @@ impl Binder<'_> {
         candidates.retain(|it| Some(matches(it)) == most);
         let types = Vec::from_iter(given.iter().map(|it| it.value.ty));
         let name = &call.name.name;
-        let may_be_built_in = call.name.schema.is_none()
-            && !is_call
-            && (!overloads(name).is_empty() || is_in_postgres(name))
-            && self.is_of_extension(&call.name).is_ok();
-        if may_be_built_in && self.prefers_built_in(name, candidates.first(), &given) {
+        if !is_call && self.means_built_in(&call.name, candidates.first(), &given)? {
             return Ok(None);
         }
         let noun = if is_call { "procedure" } else { "function" };
@@ -209,6 +205,32 @@ impl Binder<'_> {
     }
 
     /// Returns whether a call means a built-in function rather than the best one of a user.
+    fn means_built_in(
+        &mut self,
+        called: &ast::Name,
+        best: Option<&Candidate>,
+        given: &[Written],
+    ) -> Result<bool> {
+        let name = &called.name;
+        if overloads(name).is_empty() && !is_in_postgres(name) {
+            return Ok(false);
+        }
+        let Ok(is_of_extension) = self.is_of_extension(called) else { return Ok(false) };
+        let competes = is_of_extension && (self.is_strict() || best.is_none());
+        if called.schema.is_some() && !competes || !self.prefers_built_in(name, best, given) {
+            return Ok(false);
+        }
+        let is_definition = self.literals.is_some() || self.is_verbatim;
+        let is_hidden_later =
+            |it: &Candidate| called.schema.is_some() || hides_built_in(name, it.routine, false);
+        if is_definition && self.is_strict() && best.is_some_and(is_hidden_later) {
+            let feature = format!("a stored call of {name} that also fits a function of a user");
+            return Err(Error::unsupported(feature).with_hint("Rename the user's function."));
+        }
+        Ok(true)
+    }
+
+    /// Returns whether a built-in function fits a call better than the best one of a user.
     fn prefers_built_in(&self, name: &str, best: Option<&Candidate>, given: &[Written]) -> bool {
         let Some(best) = best else { return true };
         let types = Vec::from_iter(given.iter().map(|it| it.value.ty));
@@ -217,9 +239,9 @@ impl Binder<'_> {
             return true;
         }
         let Ok(built_in) = choose(name, &types) else { return false };
-        let is_in_routine = !self.is_strict() && !self.names.scope.is_stored;
+        let is_in_routine = !self.names.scope.is_stored;
         if given.iter().any(|it| it.name.is_some() || it.is_variadic)
-            || hides_built_in(name, best.routine, is_in_routine)
+            || !self.is_strict() && hides_built_in(name, best.routine, is_in_routine)
         {
             return false;
         } else if self.names.scope.is_stored {
@@ -229,8 +251,10 @@ impl Binder<'_> {
         let built_in = built_in_parameters(built_in);
         let own = best.parameters();
         if own == built_in {
-            let schemas = [PG_CATALOG, best.object.properties.schema];
-            return self.names.search_order().find(|it| schemas.contains(it)) == Some(PG_CATALOG);
+            let home = if self.is_strict() { self.home_of(name) } else { PG_CATALOG };
+            let schema = best.object.properties.schema;
+            let first = self.names.search_order().find(|it| [home, schema].contains(it));
+            return first == Some(home) && home != schema;
         }
         fitness(given, &built_in) >= fitness(given, &own)
     }

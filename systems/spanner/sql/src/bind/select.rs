@@ -275,7 +275,7 @@ impl Binder<'_> {
         if !ty.is_comparable() && self.view.is_none() {
             fail!(UNDEFINED_FUNCTION, "could not identify an ordering operator for type {ty}");
         }
-        Ok(())
+        self.check_known_order(ty)
     }
 
     /// Fails unless values of a type can be grouped.

@@ -1,10 +1,10 @@
 //! The forms that PostgreSQL rejects, and that earlier releases have accepted.
 //!
-//! A statement of a client gets PostgreSQL's error, also if it defines a view. Stored views and
-//! routines may have such forms, and nothing tells their age, so there each keeps its meaning.
+//! A statement of a client gets PostgreSQL's error, also if it defines a view, and so does one in a
+//! new routine. Each form keeps its meaning in a stored view, and in a routine of such a release.
 
 use spanner_syntax::ast::{self, JoinKind};
-use spanner_values::{Expr, Result, Type, fail};
+use spanner_values::{Error, Expr, Result, Type, fail};
 
 use super::query::Bound;
 use super::{Binder, Captured, SYSTEM_COLUMNS};
@@ -20,9 +20,9 @@ pub fn check_column_name(name: &str) -> Result<()> {
 }
 
 impl Binder<'_> {
-    /// Returns whether the text comes from a client.
+    /// Returns whether the text comes from a client or from a new routine.
     pub(super) fn is_strict(&self) -> bool {
-        !self.names.scope.is_stored && self.variables.is_none() && !self.is_in_routine
+        !self.names.scope.is_stored && !self.is_lenient
     }
 
     /// Rejects `count()`.
@@ -101,6 +101,14 @@ impl Binder<'_> {
                 place + 1,
                 ty.format(first[place])
             );
+        }
+        Ok(())
+    }
+
+    /// Refuses to sort values of `tsquery`, which PostgreSQL sorts by the checksums of their words.
+    pub(super) fn check_known_order(&self, ty: Type) -> Result<()> {
+        if ty.element().unwrap_or(ty) == Type::TsQuery && self.is_strict() {
+            return Err(Error::unsupported("the order of tsquery").with_hint("Cast it to text."));
         }
         Ok(())
     }

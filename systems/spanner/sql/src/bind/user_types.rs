@@ -1,11 +1,13 @@
 //! The names of the types and functions that users add.
 
 use spanner_syntax::ast::{self, Name, UserType};
-use spanner_values::{Columns, Error, Expr, Function, Identity, Result, Type, code, fail};
+use spanner_values::{
+    Columns, Error, Expr, Function, Identity, Result, Type, code, fail, is_in_postgres,
+};
 
 use super::Binder;
 use super::literals::NameUse;
-use crate::catalog::{Declared, Kind, RowType, TRIGRAMS, TypeOid};
+use crate::catalog::{Declared, Kind, PG_CATALOG, RowType, TRIGRAMS, TypeOid};
 use crate::logical::Typed;
 
 /// The functions of each extension, and whether they work.
@@ -32,6 +34,16 @@ const EXTENSION_FUNCTIONS: [(&str, &str, bool); 7] = [
 ];
 
 impl Binder<'_> {
+    /// Returns the schema of a built-in function, which may be that of its extension.
+    pub(super) fn home_of(&self, function: &str) -> u32 {
+        let mut all = EXTENSION_FUNCTIONS.iter();
+        let found = all.find(|(_, names, _)| names.split(' ').any(|it| it == function));
+        match found.and_then(|(extension, ..)| self.names.extension(extension)) {
+            Some(extension) if !is_in_postgres(function) => extension.properties.schema,
+            _ => PG_CATALOG,
+        }
+    }
+
     /// Binds a cast to a type of a user.
     pub(super) fn user_cast(&mut self, inner: &ast::Expr, to: &UserType) -> Result<Typed> {
         let names = self.names.clone();

@@ -22,6 +22,8 @@ pub struct Variables {
     /// The number of slots that `$1` and so on stand for.
     pub parameters: usize,
     pub preference: Preference,
+    /// Whether the routine is [lenient](crate::catalog::Routine::is_lenient).
+    pub is_lenient: bool,
     /// The number of columns that the statement sees of each table, unless it sees all.
     pub widths: Vec<(u32, usize)>,
     /// The names and the rows' type of a trigger's transition tables.
@@ -106,6 +108,7 @@ impl Binder<'_> {
         self.parameters = variables.types[..variables.parameters].iter().map(|it| it.ty).collect();
         self.given_parameters = variables.parameters;
         self.widths.clone_from(&variables.widths);
+        self.is_lenient = variables.is_lenient;
         self.variables = Some(variables);
     }
 

@@ -7,7 +7,7 @@ use spanner_values::{Result, fail};
 use super::namespace::Namespace;
 use super::object::{DATABASE_OWNER, Object, READ_ALL_DATA, Role, WRITE_ALL_DATA};
 use super::relation::{Relation, Table};
-use super::rights::privilege::{DELETE, INSERT, SELECT, UPDATE, USAGE};
+use super::rights::privilege::{DELETE, INSERT, MAINTAIN, SELECT, UPDATE, USAGE};
 use super::rights::{EVERYONE, Properties, SUPERUSER, Securable};
 
 impl Namespace {
@@ -30,6 +30,13 @@ impl Namespace {
         self.is_superuser(role) || self.memberships(role, true).contains(&of)
     }
 
+    /// Returns whether a role has ADMIN OPTION on another.
+    pub fn administers(&self, role: u32, other: u32) -> bool {
+        let Some(other) = self.catalog.object(other) else { return false };
+        self.is_superuser(role)
+            || other.properties.administrators().any(|it| self.has_rights_of(role, it))
+    }
+
     /// Returns whether a role has a privilege on an object.
     pub fn allows(&self, role: u32, object: &Properties, kind: Securable, privilege: char) -> bool {
         if self.is_superuser(role) {
@@ -43,6 +50,7 @@ impl Namespace {
             (Securable::Table | Securable::Sequence, INSERT | UPDATE | DELETE) => {
                 has_all(WRITE_ALL_DATA)
             }
+            (Securable::Table, MAINTAIN) => has_all(object.owner),
             _ => false,
         };
         is_implied
@@ -92,6 +100,14 @@ impl Namespace {
             fail!(PRIVILEGE, "must be owner of {noun} {name}");
         }
         Ok(())
+    }
+
+    /// Fails unless the current role owns a table, or has MAINTAIN on it.
+    pub fn check_maintainer(&self, table: &Properties, noun: &str, name: &str) -> Result<()> {
+        if self.allows(self.scope.role, table, Securable::Table, MAINTAIN) {
+            return Ok(());
+        }
+        self.check_owner(table, noun, name)
     }
 
     /// Returns a role and those of which it is a member, or only those from which it inherits.

@@ -61,6 +61,7 @@ pub mod privilege {
     pub const TRUNCATE: char = 'D';
     pub const REFERENCES: char = 'x';
     pub const TRIGGER: char = 't';
+    pub const MAINTAIN: char = 'm';
     pub const USAGE: char = 'U';
     pub const CREATE: char = 'C';
     pub const TEMPORARY: char = 'T';
@@ -73,7 +74,7 @@ pub mod privilege {
         pub name: &'static str,
     }
 
-    pub const ALL: [Privilege; 12] = [
+    pub const ALL: [Privilege; 13] = [
         Privilege { letter: INSERT, name: "insert" },
         Privilege { letter: SELECT, name: "select" },
         Privilege { letter: UPDATE, name: "update" },
@@ -81,6 +82,7 @@ pub mod privilege {
         Privilege { letter: TRUNCATE, name: "truncate" },
         Privilege { letter: REFERENCES, name: "references" },
         Privilege { letter: TRIGGER, name: "trigger" },
+        Privilege { letter: MAINTAIN, name: "maintain" },
         Privilege { letter: USAGE, name: "usage" },
         Privilege { letter: CREATE, name: "create" },
         Privilege { letter: TEMPORARY, name: "temporary" },
@@ -122,7 +124,12 @@ impl Securable {
         KindWithDefaults { kind: Securable::Schema, code: 'n' },
     ];
 
-    /// Returns the letters of all its privileges.
+    /// Returns the letters of the privileges that a role can have on it.
+    pub fn known_privileges(self) -> &'static str {
+        if self == Securable::Table { "arwdDxtm" } else { self.privileges() }
+    }
+
+    /// Returns the letters of GRANT ALL. As in PostgreSQL 15, that lacks MAINTAIN.
     pub fn privileges(self) -> &'static str {
         match self {
             Securable::Table => "arwdDxt",
@@ -176,7 +183,7 @@ impl Properties {
         let changed = |old: &str, letters: &str| {
             let stays =
                 |it: &char| if letters.contains(*it) { is_granted } else { old.contains(*it) };
-            kind.privileges().chars().filter(stays).collect()
+            kind.known_privileges().chars().filter(stays).collect()
         };
         for grant in grants.iter_mut().filter(|it| is_meant(it)) {
             grant.privileges = changed(&grant.privileges, &change.privileges);
@@ -195,6 +202,21 @@ impl Properties {
             }
             grant.grantor.take_if(|it| *it == owner);
             self.change(kind, &grant, true);
+        }
+    }
+
+    /// Returns the roles with ADMIN OPTION on a role. They are stored as its grants, which a node
+    /// of release 5 can read and ignores.
+    pub fn administrators(&self) -> impl Iterator<Item = u32> {
+        self.grants.iter().flatten().map(|it| it.grantee)
+    }
+
+    /// Gives or takes ADMIN OPTION on a role.
+    pub fn set_administrator(&mut self, role: u32, is_granted: bool) {
+        let grants = self.grants.get_or_insert_default();
+        grants.retain(|it| it.grantee != role);
+        if is_granted {
+            grants.push(Grant::new(role, ""));
         }
     }
 

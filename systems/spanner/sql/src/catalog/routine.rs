@@ -9,6 +9,10 @@ use super::relation::Timing;
 /// The OID of the type `trigger`.
 pub const TRIGGER_TYPE: u32 = 2279;
 
+/// The entry in the `widths` of a routine that is not lenient. No table has the OID 0. A node of
+/// release 5 ignores the entry, and would refuse the catalog for a new field.
+pub const STRICTNESS_MARK: (u32, usize) = (0, 0);
+
 /// A function or a procedure. Each of its types is the OID of a type, or that of a relation whose
 /// row it means.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -23,7 +27,8 @@ pub struct Routine {
     pub body: String,
     /// Whether the body is RETURN or BEGIN ATOMIC. Its names then have their schemas.
     pub is_standard: bool,
-    /// For such a body, the number of columns that each of its tables had at CREATE.
+    /// For such a body, the number of columns that each of its tables had at CREATE. Any
+    /// routine may also have [`STRICTNESS_MARK`] here.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub widths: Vec<(u32, usize)>,
     /// The code of `provolatile`.
@@ -95,6 +100,12 @@ pub struct Trigger {
 impl Routine {
     pub fn noun(&self) -> &'static str {
         if self.is_procedure { "procedure" } else { "function" }
+    }
+
+    /// Returns whether release 5 or an earlier one has stored it. Its body may then have the forms
+    /// that `bind/strictness.rs` describes.
+    pub fn is_lenient(&self) -> bool {
+        !self.widths.contains(&STRICTNESS_MARK)
     }
 
     /// Returns the parameters that take values, with their places. Their types identify it.

@@ -33,7 +33,7 @@ impl SessionState {
         let command = tag.split(' ').next().unwrap_or(tag);
         if tag.contains("FULL") {
             for table in &tables {
-                match visible.check_owner(&table.properties, "table", &table.name) {
+                match visible.check_maintainer(&table.properties, "table", &table.name) {
                     Ok(()) => Box::pin(self.erase_dropped_columns(table.oid)).await?,
                     Err(error) => self.warn_of_skipped(table, &error.message),
                 }

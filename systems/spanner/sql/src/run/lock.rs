@@ -290,7 +290,7 @@ impl Context {
         }
         self.follow_moved_rows(table, &changed).await?;
         if self.transaction.mode == Mode::Committed && !table.lock.is_current {
-            self.drop_other_rows(table, locking, changed, &mut kept).await?;
+            self.drop_other_rows(table, changed, &mut kept).await?;
         }
         Ok(kept)
     }
@@ -300,22 +300,21 @@ impl Context {
     async fn drop_other_rows(
         &mut self,
         table: &LockedTable,
-        locking: &Locking,
         changed: Vec<Bytes>,
         rows: &mut Vec<Row>,
     ) -> Result<()> {
-        // An update of one primary key goes on as if it had begun later. Its row may be a hot one,
-        // whose lock a further call would prolong.
-        let is_removal = table.lock.strength == LockStrength::Update;
-        let needs_same_row = !locking.is_of_select && (is_removal || table.may_move);
-        if !table.is_addressed && (changed.is_empty() || !needs_same_row) {
+        let RowLock { wait, strength, .. } = table.lock;
+        // A call that waits for the lock of the row itself finds no new row.
+        let is_tested = wait == LockWait::Wait && strength != LockStrength::KeyShare;
+        if is_tested && !table.is_addressed {
             return Ok(());
         }
         let mut witnesses = row_keys(table, rows);
         let mut tested = witnesses.clone();
         if !table.is_addressed {
+            // A further call for each row would slow down the workers of a queue.
             let changed = HashSet::<Bytes>::from_iter(changed);
-            tested.retain(|key| changed.contains(key));
+            tested.retain(|key| wait == LockWait::Wait || changed.contains(key));
             witnesses.iter_mut().chain(&mut tested).for_each(|key| *key = removal_lock(key));
         }
         let written = Box::pin(self.transaction.written_since_snapshot(&tested)).await?;
@@ -346,8 +345,11 @@ impl Context {
     ) -> Result<Vec<Locked>> {
         let mode = lock.mode();
         let transaction = &mut self.transaction;
-        let access =
-            if lock.wait == LockWait::Wait { Access::Locked(mode) } else { Access::Tried(mode) };
+        let access = match lock.wait {
+            LockWait::Wait if lock.is_current => Access::Locked(mode),
+            LockWait::Wait => Access::Lasting(mode),
+            LockWait::NoWait | LockWait::SkipLocked => Access::Tried(mode),
+        };
         match lock.strength {
             LockStrength::KeyShare if transaction.mode != Mode::Locking => {
                 let locks = Vec::from_iter(keys.iter().map(|key| key_lock(key)));

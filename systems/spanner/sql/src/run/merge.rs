@@ -16,7 +16,7 @@ use super::writer::Writer;
 use super::{Context, Operator};
 use crate::logical::{Action, Merge};
 use crate::plan::Plan;
-use crate::store::{concurrent_update, key_lock};
+use crate::store::{Access, concurrent_update, key_lock};
 
 impl Context {
     pub(super) async fn merge_all(
@@ -39,7 +39,8 @@ impl Context {
             self.lock_deletions(&chosen, width).await?;
             let keys = Vec::from_iter(chosen.iter().filter_map(|(_, row)| key_of(row, width)));
             self.transaction.check_unchanged(&keys).await?;
-            let mut latest = self.transaction.get_all(&keys, Lock::Exclusive).await?.into_iter();
+            let access = Access::Lasting(Lock::Exclusive);
+            let mut latest = self.transaction.get_all(&keys, access).await?.into_iter();
             for (action, mut row) in chosen {
                 let mut action = Some(action);
                 if let Some(key) = key_of(&row, width)

@@ -53,9 +53,9 @@ pub struct SessionState {
     pub definer: Option<u32>,
     /// The variables that a running CREATE TABLE AS can read, and their values.
     pub variables: Option<(Variables, Row)>,
-    /// Whether a routine runs the current definition, which may then have the forms that
-    /// `bind/strictness.rs` describes.
-    pub is_in_routine: bool,
+    /// Whether a [lenient](crate::catalog::Routine::is_lenient) routine runs the current
+    /// definition or DO.
+    pub is_lenient: bool,
 }
 
 impl SessionState {
@@ -86,7 +86,7 @@ impl SessionState {
             notices: Vec::new(),
             definer: None,
             variables: None,
-            is_in_routine: false,
+            is_lenient: false,
             work: 0,
             resumed: 0,
         };

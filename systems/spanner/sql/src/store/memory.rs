@@ -129,6 +129,11 @@ impl State {
         found.map_or(Ok(()), |fence| Err(Refusal::Fenced(fence.1)))
     }
 
+    fn is_replaced(&self, row: &Bytes, since: Timestamp) -> bool {
+        let keys = self.keys.range::<Bytes, _>(row..).take_while(|it| marks_replacement(it.0, row));
+        keys.flat_map(|it| it.1).any(|(time, value)| *time > since && value.is_none())
+    }
+
     fn is_read_by_other(&self, span: &Span, own: TransactionNumber) -> bool {
         let others = self.reads.iter().filter(|(number, _)| **number != own);
         others.flat_map(|(_, reads)| reads).any(|(read, _)| read == span)
@@ -162,8 +167,16 @@ impl State {
         {
             return Err(Refusal::Changed);
         }
-        if let View::Locked(transaction, _) | View::Tried(transaction, _) = view {
+        if let View::Locked(transaction, _)
+        | View::Tried(transaction, _)
+        | View::Lasting(transaction, ..) = view
+        {
             self.reads.entry(transaction.number).or_default().push((span.clone(), at));
+        }
+        if let View::Lasting(.., since) = view
+            && self.is_replaced(&span.start, since)
+        {
+            return Ok(Page::default());
         }
         let mut reducer = filter.as_deref().and_then(RowFilters::reducer);
         let (mut page, mut keys, mut seen) = (Page::default(), self.range(&span), 0);

@@ -33,10 +33,20 @@ pub enum Access {
     Locked(Lock),
     /// Like `Locked`, but a missing row is not locked.
     Present(Lock),
+    /// Like `Locked`, for rows that the statement has found. At READ COMMITTED, one that has been
+    /// removed since its snapshot is missing, even if a new row has its key.
+    Lasting(Lock),
     /// Like `Locked`, but a read that would wait is skipped.
     Tried(Lock),
     /// Like `Tried`, but it takes no lock.
     Peeked(Lock),
+}
+
+impl Access {
+    fn takes_locks(self) -> bool {
+        use Access::{Lasting, Locked, Present, Tried};
+        matches!(self, Locked(_) | Present(_) | Lasting(_) | Tried(_))
+    }
 }
 
 impl From<Lock> for Access {
@@ -52,7 +62,7 @@ impl Transaction {
         reads: Vec<Read>,
         access: Access,
     ) -> Result<Vec<Page>> {
-        if matches!(access, Access::Locked(_) | Access::Present(_) | Access::Tried(_)) {
+        if access.takes_locks() {
             self.mark_before_explicit_lock().await?;
         }
         let access = self.resolve(access);
@@ -109,7 +119,7 @@ impl Transaction {
                     if let Some(time) = at {
                         self.keep_time(access, time);
                     }
-                    if matches!(access, Access::Locked(_) | Access::Present(_) | Access::Tried(_)) {
+                    if access.takes_locks() {
                         self.log_marked_reads(reads, &pages);
                     }
                     return Ok(pages);
@@ -181,6 +191,7 @@ impl Transaction {
         match (access, self.mode) {
             (Access::Query, Mode::Locking) => Access::Locked(Lock::Shared),
             (Access::Query, Mode::Committed) => Access::Statement,
+            (Access::Lasting(lock), mode) if mode != Mode::Committed => Access::Locked(lock),
             _ => access,
         }
     }
@@ -193,6 +204,10 @@ impl Transaction {
             (Access::Unchanged(time), _) => View::Unchanged(self.id.session, time),
             (Access::Locked(lock), _) => View::Locked(self.id, lock),
             (Access::Present(lock), _) => View::Present(self.id, lock),
+            (Access::Lasting(lock), _) => match self.statement_time {
+                Some(time) => View::Lasting(self.id, lock, time),
+                None => View::Locked(self.id, lock),
+            },
             (Access::Tried(lock), _) => View::Tried(self.id, lock),
             (Access::Peeked(lock), _) => View::Peeked(self.id, lock),
         }

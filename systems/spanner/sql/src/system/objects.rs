@@ -104,8 +104,14 @@ pub fn users(names: &Names) -> Vec<Row> {
 }
 
 pub fn memberships(names: &Names) -> Vec<Row> {
-    let all = all_roles(names);
-    all.flat_map(|(member, role)| role.member_of.iter().map(|it| row![*it, member.oid])).collect()
+    let mut rows = Vec::new();
+    for (member, attributes) in all_roles(names) {
+        for role in attributes.member_of.iter().filter_map(|it| names.catalog.object(*it)) {
+            let is_admin = role.properties.administrators().any(|it| it == member.oid);
+            rows.push(row![role.oid, member.oid, is_admin]);
+        }
+    }
+    rows
 }
 
 pub fn stored_settings(names: &Names) -> Vec<Row> {

@@ -86,7 +86,7 @@ pub fn has_privilege(
         let full = if bare == "temp" { "temporary" } else { bare };
         let found = privilege::ALL
             .iter()
-            .find(|it| it.name == full && kind.privileges().contains(it.letter));
+            .find(|it| it.name == full && kind.known_privileges().contains(it.letter));
         let Privilege { letter, .. } = found.ok_or_else(|| unknown_privilege(word))?;
         is_allowed |= if bare == word {
             names.allows(role, properties, kind, *letter)
@@ -104,7 +104,7 @@ fn has_role(names: &Names, role: u32, other: u32, wanted: &[&str]) -> Result<Val
         is_allowed |= match *word {
             "member" => names.is_member(role, other),
             "usage" => names.has_rights_of(role, other),
-            _ if word.ends_with(" option") => names.is_superuser(role),
+            _ if word.ends_with(" option") => names.administers(role, other),
             _ => return Err(unknown_privilege(word)),
         };
     }

@@ -43,14 +43,7 @@ pub fn parse_with_types(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
 /// PostgreSQL rejects, and that only a stored text may have.
 pub fn parse_strictly(text: &str) -> Result<Vec<(Statement, Vec<Type>)>> {
     whole(text, |parser| {
-        parser.is_strict = true;
-        for pair in parser.tokens.windows(2) {
-            if let [(Token::Parameter(_), first, position), (Token::Word(_), second, _)] = pair
-                && first.end == second.start
-            {
-                return Err(error!(SYNTAX, "trailing junk after parameter").at(*position));
-            }
-        }
+        parser.become_strict()?;
         parser.statements()
     })
 }
@@ -169,7 +162,7 @@ pub(crate) struct Parser<'a> {
     /// The built-in types whose names mean types of users.
     pub hidden_types: Vec<Type>,
     pub database: Option<CurrentDatabase>,
-    /// Whether the text comes from a client, and not from the catalog or a routine.
+    /// Whether the text comes from a client or a new routine, and not from an earlier release.
     pub is_strict: bool,
     depth: usize,
     /// The greatest depth within the part that is being parsed.
@@ -197,6 +190,19 @@ impl<'a> Parser<'a> {
             depth: 0,
             deepest: 0,
         }
+    }
+
+    /// Makes it reject the forms that PostgreSQL rejects, and that only a stored text may have.
+    pub fn become_strict(&mut self) -> Result<()> {
+        self.is_strict = true;
+        for pair in self.tokens.windows(2) {
+            if let [(Token::Parameter(_), first, position), (Token::Word(_), second, _)] = pair
+                && first.end == second.start
+            {
+                return Err(error!(SYNTAX, "trailing junk after parameter").at(*position));
+            }
+        }
+        Ok(())
     }
 
     pub fn statements(&mut self) -> Result<Vec<(Statement, Vec<Type>)>> {

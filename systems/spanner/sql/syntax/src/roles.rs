@@ -49,14 +49,17 @@ impl Parser<'_> {
 
     /// Parses the rest of GRANT or REVOKE.
     pub fn grant(&mut self, is_granted: bool) -> Result<Definition> {
-        if self.is("admin option") {
-            return Err(self.refuse("the right to pass on a role"));
+        if !is_granted && self.eat("admin option for") {
+            let roles = self.list(Self::identifier)?;
+            self.expect("from")?;
+            let grant = RoleGrant { is_admin: Some(false), ..self.role_grant(roles, false)? };
+            return Ok(Definition::GrantRoles(grant.into()));
         }
         let names_option = !is_granted && self.eat("grant option for");
         let privileges = self.privileges()?;
         let preposition = if is_granted { "to" } else { "from" };
         if !privileges.is_empty() && !names_option && self.eat(preposition) {
-            return self.role_grant(privileges, is_granted);
+            return Ok(Definition::GrantRoles(self.role_grant(privileges, is_granted)?.into()));
         }
         self.expect("on")?;
         let (kind, is_of_schemas) = self.grant_target()?;
@@ -108,20 +111,21 @@ impl Parser<'_> {
     }
 
     /// Parses a grant of roles from its members on.
-    fn role_grant(&mut self, roles: Vec<String>, is_granted: bool) -> Result<Definition> {
+    fn role_grant(&mut self, roles: Vec<String>, is_granted: bool) -> Result<RoleGrant> {
         let mut grant = RoleGrant {
             roles,
             members: self.list(Self::role_name)?,
             is_granted,
-            is_admin: false,
+            is_admin: None,
             inherits: None,
             may_set: true,
             grantor: None,
+            cascades: false,
         };
         let mut has_option = is_granted && self.eat("with");
         while has_option {
             if self.eat("admin") {
-                grant.is_admin = self.membership_option()?;
+                grant.is_admin = Some(self.membership_option()?);
             } else if self.eat("inherit") {
                 grant.inherits = Some(self.membership_option()?);
             } else {
@@ -131,8 +135,8 @@ impl Parser<'_> {
             has_option = self.eat(",");
         }
         grant.grantor = self.after("granted by", Self::role_name)?;
-        self.cascades();
-        Ok(Definition::GrantRoles(grant.into()))
+        grant.cascades = self.cascades();
+        Ok(grant)
     }
 
     fn membership_option(&mut self) -> Result<bool> {

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use spanner_keys::{Refusal, Request, Response, Timestamp, Write};
+use spanner_keys::{Refusal, Request, Response, Timestamp, View, Write};
 use spanner_sql::{
     Client, Database, Limits, Map, MemoryMap, Message, Result, Session, Sizes, Task, TemporaryFiles,
 };
@@ -80,7 +80,7 @@ impl Map for TestMap {
         if self.is_down.load(SeqCst) {
             return Box::pin(async { Err(Refusal::Unknown("no range answers".into())) });
         }
-        if let Request::Read { view: spanner_keys::View::Unlocked(_, None), .. } = &request {
+        if let Request::Read { view: View::Unlocked(_, None), .. } = &request {
             self.strong_reads.fetch_add(1, SeqCst);
             if self.is_cut_off.load(SeqCst) {
                 return Box::pin(async { Err(Refusal::Unavailable("no leader answers".into())) });
@@ -99,7 +99,7 @@ impl Map for TestMap {
             self.approach_planned_action();
         }
         if let Request::Read { view, .. } = &request
-            && matches!(view, spanner_keys::View::Locked(..) | spanner_keys::View::Present(..))
+            && matches!(view, View::Locked(..) | View::Present(..) | View::Lasting(..))
         {
             let action = self.during_wait.lock().unwrap().take();
             action.into_iter().for_each(|action| action());
@@ -107,7 +107,7 @@ impl Map for TestMap {
                 return Box::pin(async { Err(refusal) });
             }
         }
-        if let Request::Read { view: spanner_keys::View::Locked(_, lock), reads, .. } = &request {
+        if let Request::Read { view: View::Locked(_, lock), reads, .. } = &request {
             let mut has_scanned = self.aborts_after_scan.lock().unwrap();
             let is_shared = *lock == spanner_keys::Lock::Shared;
             if is_shared && matches!(&reads[..], [spanner_keys::Read::Scan(it)] if it.limit > 1) {
@@ -116,11 +116,11 @@ impl Map for TestMap {
                 return Box::pin(async { Err(Refusal::Aborted("it is wounded".into())) });
             }
         }
-        if let Request::Read { view: spanner_keys::View::Tried(..), .. } = &request {
+        if let Request::Read { view: View::Tried(..), .. } = &request {
             let action = self.during_try.lock().unwrap().take();
             action.into_iter().for_each(|action| action());
         }
-        if let Request::Read { view: spanner_keys::View::Unlocked(..), reads, .. } = &request
+        if let Request::Read { view: View::Unlocked(..), reads, .. } = &request
             && matches!(reads[..], [spanner_keys::Read::Scan(_)])
             && let Some(refusal) = self.scan_refusal.lock().unwrap().take()
         {

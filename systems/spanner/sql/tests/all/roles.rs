@@ -82,16 +82,22 @@ t|t
 f|t
 f|f
 GRANT SELECT,MAINTAIN ON TABLE t TO readers GRANTED BY postgres;
-WARNING:  01007
 GRANT
-GRANT MAINTAIN ON TABLE t TO report;
-WARNING:  01007
-GRANT
-REVOKE MAINTAIN ON TABLE t FROM readers;
-REVOKE
 select relacl from pg_class where relname = 't';
-{postgres=arwdDxt/postgres,readers=r/postgres}";
+{postgres=arwdDxt/postgres,readers=rm/postgres}";
     replay(&mut two_nodes().1, transcript);
+}
+
+/// The answers are those of PostgreSQL 18.
+#[test]
+fn a_role_manages_only_the_roles_that_it_administers() {
+    replay(&mut two_nodes().1, include_str!("../schema/administration.txt"));
+}
+
+/// The answers are those of PostgreSQL 18.
+#[test]
+fn maintain_lets_a_role_refresh_reindex_and_lock() {
+    replay(&mut two_nodes().1, include_str!("../schema/maintenance.txt"));
 }
 
 #[test]

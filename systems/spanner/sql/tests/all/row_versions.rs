@@ -46,6 +46,33 @@ fn a_change_that_has_waited_skips_a_new_row_with_the_key_of_a_removed_one() {
 }
 
 #[test]
+fn locking_queries_and_merge_skip_a_new_row_with_the_key_of_a_removed_one() {
+    let merge = "merge into t using (values (2)) s (k) on t.k = s.k when matched then";
+    for rival in [
+        "delete from t where k = 2; insert into t values (2, 70)",
+        "delete from t where k = 2; insert into t values (2, 2)",
+        "begin; delete from t where k = 2; commit; insert into t values (2, 70)",
+    ] {
+        for (statement, outcome) in [
+            ("select k from t where k = 2 for update", ""),
+            ("select k from t where k < 4 for share", "1\n3"),
+            ("update t set v = 0 where k = 2 and v > 0", "UPDATE 0"),
+            ("delete from t where k = 2", "DELETE 0"),
+            (&format!("{merge} update set v = 0"), "MERGE 0"),
+            (&format!("{merge} delete"), "MERGE 0"),
+            (&format!("{merge} delete when not matched then insert values (0, 0)"), "MERGE 1"),
+        ] {
+            assert_eq!(behind(rival, statement), outcome, "{rival}; {statement}");
+        }
+    }
+    let key_share = "select v from t where k = 2 for key share";
+    assert_eq!(behind("delete from t where k = 2; insert into t values (2, 2)", key_share), "");
+    for query in [key_share, "select v from t where k = 2 for update"] {
+        assert_eq!(behind("update t set v = 70 where k = 2", query), "70", "{query}");
+    }
+}
+
+#[test]
 fn a_change_that_has_waited_skips_a_new_row_although_the_removal_was_in_a_file() {
     let mut map = TestMap::default();
     map.files = Some(Box::new(MemoryFiles::new(u64::MAX)));

@@ -106,7 +106,6 @@ fn definitions_that_could_be_obeyed_wrongly_are_refused() {
         "create role s connection limit 1",
         "grant select (v) on t to r",
         "grant select on t to r granted by r",
-        "grant pg_read_all_data to r with admin option",
         "grant pg_read_all_data to r with inherit false",
         "grant pg_read_all_data to r with set false",
         "set transaction_timeout = '1s'",

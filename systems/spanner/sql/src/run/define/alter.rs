@@ -73,7 +73,7 @@ impl Context {
 
     /// Fails if a logged table would then refer to an unlogged one.
     fn check_logging(&self, table: &Table, is_unlogged: bool) -> Result<()> {
-        if self.is_in_routine || table.is_unlogged == is_unlogged {
+        if self.is_lenient || table.is_unlogged == is_unlogged {
             return Ok(());
         }
         let catalog = self.catalog();

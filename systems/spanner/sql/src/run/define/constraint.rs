@@ -250,7 +250,7 @@ impl Context {
             != names.catalog.is_temporary(&parent.properties)
         {
             fail!(TABLE_DEFINITION, "a foreign key cannot link a temporary and a permanent table");
-        } else if parent.is_unlogged && !child.is_unlogged && !self.is_in_routine {
+        } else if parent.is_unlogged && !child.is_unlogged && !self.is_lenient {
             fail!(TABLE_DEFINITION, "a logged table may reference only logged tables");
         }
         if parent.on_commit == OnCommit::DeleteRows && child.on_commit == OnCommit::PreserveRows {

@@ -154,12 +154,12 @@ impl SessionState {
     }
 
     pub(super) fn check_column_name(&self, name: &str) -> Result<()> {
-        if self.is_in_routine { Ok(()) } else { check_column_name(name) }
+        if self.is_lenient { Ok(()) } else { check_column_name(name) }
     }
 
     /// Gives a new column the collation that it declares.
     pub(super) fn collated(&self, column: Column, collation: Option<&str>) -> Result<Column> {
-        if collation.is_some() && !is_collatable(column.ty()) && !self.is_in_routine {
+        if collation.is_some() && !is_collatable(column.ty()) && !self.is_lenient {
             fail!(TYPE_MISMATCH, "collations are not supported by type {}", column.ty());
         }
         column.with_collation(collation)

@@ -12,10 +12,6 @@ use crate::run::SessionState;
 const NOT_REVOKED: &str = "01006";
 const NOT_GRANTED: &str = "01007";
 
-/// A privilege of PostgreSQL 17, which no role can have here. Its dumps name it for each role that
-/// has got ALL on a table and then lost another privilege.
-const MAINTAIN: &str = "maintain";
-
 /// An object of a grant.
 pub struct Target {
     pub oid: u32,
@@ -60,9 +56,6 @@ impl SessionState {
         {
             fail!(UNSUPPORTED, "grantor must be current user");
         }
-        if is_granted && privileges.iter().any(|it| it == MAINTAIN) {
-            self.warn(NOT_GRANTED, "MAINTAIN was not granted: only its owner maintains a table");
-        }
         Ok(Request { privileges, grantees, is_granted, option })
     }
 
@@ -82,10 +75,8 @@ impl SessionState {
         let wanted = request.letters(kind, target.noun)?;
         let (grantor, letters) = best_grantor(&names, &object, &wanted);
         let has_any = |it| names.allows(names.scope.role, &object, kind, it);
-        if letters.is_empty() && !kind.privileges().chars().any(has_any) {
+        if letters.is_empty() && !kind.known_privileges().chars().any(has_any) {
             fail!(PRIVILEGE, "permission denied for {} {}", target.noun, target.name);
-        } else if wanted.is_empty() {
-            return Ok(());
         } else if letters.is_empty() || letters != wanted && !request.privileges.is_empty() {
             let (code, verb) = if request.is_granted {
                 (NOT_GRANTED, "granted")
@@ -112,11 +103,11 @@ impl SessionState {
     }
 
     pub(super) fn check_lock_rights(&self, tables: &[Name], mode: TableLock) -> Result<()> {
-        use privilege::{DELETE, INSERT, SELECT, TRUNCATE, UPDATE};
+        use privilege::{DELETE, INSERT, MAINTAIN, SELECT, TRUNCATE, UPDATE};
         let any_of: &[char] = match mode {
-            TableLock::AccessShare => &[SELECT],
-            TableLock::RowExclusive => &[INSERT, UPDATE, DELETE, TRUNCATE],
-            _ => &[UPDATE, DELETE, TRUNCATE],
+            TableLock::AccessShare => &[SELECT, MAINTAIN],
+            TableLock::RowExclusive => &[INSERT, UPDATE, DELETE, TRUNCATE, MAINTAIN],
+            _ => &[UPDATE, DELETE, TRUNCATE, MAINTAIN],
         };
         let names = self.namespace();
         for name in tables {
@@ -170,12 +161,13 @@ impl Request<'_> {
     /// Returns the letters of its privileges.
     pub fn letters(&self, kind: Securable, noun: &str) -> Result<String> {
         if self.privileges.is_empty() {
-            return Ok(kind.privileges().into());
+            let all = if self.is_granted { kind.privileges() } else { kind.known_privileges() };
+            return Ok(all.into());
         }
         let letter = |name: &String| {
             let name = if name == "temp" { "temporary" } else { name };
             match privilege::ALL.iter().find(|it| it.name == name) {
-                Some(it) if kind.privileges().contains(it.letter) => Ok(it.letter),
+                Some(it) if kind.known_privileges().contains(it.letter) => Ok(it.letter),
                 None => fail!(SYNTAX, "unrecognized privilege type \"{name}\""),
                 _ => {
                     let message = format!("invalid privilege type {name} for {noun}");
@@ -183,8 +175,7 @@ impl Request<'_> {
                 }
             }
         };
-        let exists = |name: &&String| *name != MAINTAIN || kind != Securable::Table;
-        self.privileges.iter().filter(exists).map(letter).collect()
+        self.privileges.iter().map(letter).collect()
     }
 
     /// Returns the privileges and the options that each grantee gains or loses.

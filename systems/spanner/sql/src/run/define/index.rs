@@ -333,7 +333,7 @@ impl Context {
             fail!(UNDEFINED_OBJECT, "index \"{index}\" does not exist on table \"{}\"", table.name);
         };
         let old = &table.indexes[place];
-        let is_collated = !old.collations.is_empty() && !self.is_in_routine;
+        let is_collated = !old.collations.is_empty() && !self.is_lenient;
         let is_plain =
             !is_collated && old.classes.is_empty() && old.keys.iter().all(|it| it.1 == 0);
         let columns = old.columns().unwrap_or_default();
@@ -393,7 +393,7 @@ impl Context {
             check_immutable(&expr)?;
             let class = new.classes.get(place).and_then(Option::as_deref);
             let class = class.map(|it| find_class(&self.namespace(), it)).transpose()?;
-            if ty.is_record() && !self.is_in_routine {
+            if ty.is_record() && !self.is_lenient {
                 fail!(TABLE_DEFINITION, "a key of an index cannot have the pseudo-type record");
             }
             index.classes.push(check_class(&self.namespace(), method, ty, class)?);

@@ -41,7 +41,9 @@ impl Context {
         is_concurrent: bool,
         has_data: bool,
     ) -> Result<()> {
-        let mut table = self.own_table(name)?;
+        let names = self.namespace();
+        let mut table = names.find_table(name)?.clone();
+        names.check_maintainer(&table.properties, "table", &table.name)?;
         let Some(Materialized { query, is_populated }) = table.materialized.clone() else {
             fail!(UNSUPPORTED, "\"{}\" is not a materialized view", table.name);
         };

@@ -455,7 +455,7 @@ impl SessionState {
         let mut binder = Binder::new(&names, &environment);
         binder.is_verbatim = true;
         binder.keeps_collate = true;
-        binder.is_in_routine = self.is_in_routine;
+        binder.is_lenient = self.is_lenient;
         if let Some((variables, _)) = &self.variables {
             binder.set_variables(variables.clone());
         }

@@ -150,7 +150,7 @@ fn named_table<'a>(
     match names.find(name) {
         Ok((Relation::Table(table), oid)) if wants_index == (oid != table.oid) => {
             let noun = if wants_index { "index" } else { table.noun() };
-            names.check_owner(&table.properties, noun, &name.name)?;
+            names.check_maintainer(&table.properties, noun, &name.name)?;
             Ok(Some((table, oid)))
         }
         Ok(_) if wants_index => fail!(WRONG_OBJECT, "\"{}\" is not an index", name.name),

@@ -1,4 +1,7 @@
 //! Roles and their memberships.
+//!
+//! As from PostgreSQL 16 on, a role grants another only if it has ADMIN OPTION on that, and changes
+//! it only if it also has CREATEROLE. It gets the option on each role that it creates.
 
 use spanner_syntax::ast::{
     Alteration, Name, ObjectKind, RoleFlag, RoleGrant, RoleName, RoleOption,
@@ -18,10 +21,14 @@ pub const INVALID_GRANT: &str = "0LP01";
 impl SessionState {
     pub(super) fn create_role(&mut self, name: &str, options: &[RoleOption]) -> Result<()> {
         let new = Object::new(0, name, Kind::Role(Role { inherits: true, ..Role::default() }));
-        self.check_role_administration(&new)?;
+        self.check_creates_roles(name)?;
         self.take_role_name(name)?;
         self.mark_first_role();
         let oid = self.add_object(name, new.properties, new.kind);
+        let names = self.namespace();
+        if !names.is_superuser(names.scope.role) {
+            self.set_administrator(oid, names.scope.role, true);
+        }
         self.set_role_options(oid, options)
     }
 
@@ -41,11 +48,10 @@ impl SessionState {
         }
         match alteration {
             Alteration::SetRole(options) => {
-                let names = self.namespace();
-                let needs_superuser =
-                    |it: &RoleOption| matches!(it, RoleOption::Flag(flag, _) if is_powerful(*flag));
-                if options.iter().any(needs_superuser) && !names.is_superuser(names.scope.role) {
-                    fail!(PRIVILEGE, "must be superuser to change this attribute of a role");
+                for option in options {
+                    if let RoleOption::Flag(flag, _) = option {
+                        self.check_flag_change(*flag)?;
+                    }
                 }
                 if is_personal
                     && options.iter().any(|it| matches!(it, RoleOption::Password(Some(_))))
@@ -75,12 +81,14 @@ impl SessionState {
 
     /// Prepares for the drop of a role: it must own nothing, and its members leave it.
     pub(super) fn release_role(&mut self, role: &Object) -> Result<()> {
-        self.check_role_administration(role)?;
+        self.check_creates_roles(&role.name)?;
         self.check_other_role(role)?;
+        self.check_admin_option(role.oid)?;
         let catalog = self.catalog();
         let relations =
             catalog.relations.values().map(|it| (it.noun(), it.identity().0, it.properties()));
-        let objects = catalog.objects.values().map(|it| (it.noun(), &*it.name, &it.properties));
+        let objects = catalog.objects.values().filter(|it| it.role().is_none());
+        let objects = objects.map(|it| (it.noun(), &*it.name, &it.properties));
         let mut policies = catalog.tables().flat_map(|it| &it.policies);
         let mut detail = None;
         if let Some((noun, name, _)) = relations.chain(objects).find(|it| it.2.mentions(role.oid)) {
@@ -97,7 +105,8 @@ impl SessionState {
             );
             return Err(error.with_detail(detail));
         }
-        for member in catalog.objects.values() {
+        for member in catalog.objects.values().filter(|it| it.role().is_some()) {
+            self.set_administrator(member.oid, role.oid, false);
             if member.role().is_some_and(|it| it.member_of.contains(&role.oid)) {
                 self.edit_role(member.oid, |it| it.member_of.retain(|other| *other != role.oid));
             }
@@ -116,42 +125,68 @@ impl SessionState {
             for member in &grant.members {
                 let member = self.find_role(member)?;
                 self.check_membership_options(member, grant)?;
-                if grant.may_set {
-                    self.set_membership(role, member, grant.is_granted)?;
-                } else {
-                    self.check_idle_membership(role, member)?;
+                self.check_admin_option(role)?;
+                if !grant.is_granted {
+                    self.revoke_role(role, member, grant)?;
+                    continue;
+                }
+                let is_member = self.has_membership(role, member);
+                if !grant.may_set && is_member {
+                    let error = Error::unsupported("SET FALSE for a member of the role");
+                    return Err(error.with_hint("Use REVOKE."));
+                }
+                // With neither SET nor INHERIT, the member gets none of the role's rights.
+                if grant.may_set && !(is_member && grant.is_admin.is_some()) {
+                    self.set_membership(role, member, true)?;
+                }
+                if let Some(is_admin) = grant.is_admin {
+                    self.set_administrator(role, member, is_admin);
                 }
             }
         }
         Ok(())
     }
 
-    /// Checks a grant that gives a member none of a role's rights. It is not stored.
-    fn check_idle_membership(&self, role: u32, member: u32) -> Result<()> {
-        let names = self.namespace();
-        let object = names.catalog.object(role).expect("The statement has found it.");
-        self.check_role_administration(object)?;
-        if names.role_has(member, |it| it.member_of.contains(&role)) {
-            return Err(
-                Error::unsupported("SET FALSE for a member of the role").with_hint("Use REVOKE.")
-            );
+    fn revoke_role(&mut self, role: u32, member: u32, grant: &RoleGrant) -> Result<()> {
+        let is_admin = self.is_administrator(role, member);
+        if is_admin && grant.cascades {
+            return Err(Error::unsupported("CASCADE for a role with ADMIN OPTION")
+                .with_hint("Omit it, and revoke the role from each member that must lose it."));
+        }
+        let takes_only_option = grant.is_admin.is_some();
+        if !takes_only_option && (self.has_membership(role, member) || !is_admin) {
+            self.set_membership(role, member, false)?;
+        }
+        // The creator of a role may join and leave it.
+        if takes_only_option || member != self.namespace().scope.role {
+            self.set_administrator(role, member, false);
         }
         Ok(())
     }
 
-    /// Fails unless the attributes of a member already say what the options of its grant do.
-    /// A membership has no options of its own here, but the dumps of PostgreSQL 16 name them.
+    fn has_membership(&self, role: u32, member: u32) -> bool {
+        self.namespace().role_has(member, |it| it.member_of.contains(&role))
+    }
+
+    /// Returns whether a role has got ADMIN OPTION itself, and not through a membership.
+    fn is_administrator(&self, role: u32, admin: u32) -> bool {
+        let catalog = self.catalog();
+        catalog.object(role).is_some_and(|it| it.properties.administrators().any(|it| it == admin))
+    }
+
+    fn set_administrator(&mut self, role: u32, admin: u32, is_granted: bool) {
+        if self.is_administrator(role, admin) != is_granted {
+            self.edit_object(role, |it| it.properties.set_administrator(admin, is_granted));
+        }
+    }
+
+    /// Fails unless the attributes of a member already say what INHERIT and SET in its grant do.
+    /// A membership lacks those options here, but the dumps of PostgreSQL 16 name them.
     fn check_membership_options(&self, member: u32, grant: &RoleGrant) -> Result<()> {
         let names = self.namespace();
         let inherits = names.role_has(member, |it| it.inherits);
-        let administers = names.role_has(member, |it| it.creates_roles || it.is_superuser);
         let name = names.catalog.object_name(member);
-        if grant.is_admin && !administers {
-            return Err(Error::unsupported(format!("ADMIN OPTION for role \"{name}\""))
-                .with_hint("Remove the option. Only a role with CREATEROLE can pass roles on."));
-        }
         let wanted = grant.inherits.unwrap_or(inherits);
-        // With neither SET nor INHERIT, the member gets none of the role's rights.
         let is_obeyed = if grant.may_set { wanted == inherits } else { !wanted };
         if !is_obeyed {
             let hint = "Remove the option. A member can always use SET ROLE, and inherits the \
@@ -204,16 +239,45 @@ impl SessionState {
 
     /// Fails unless the current role may change another.
     pub(super) fn check_role_administration(&self, other: &Object) -> Result<()> {
+        self.check_creates_roles(&other.name)?;
+        self.check_admin_option(other.oid)
+    }
+
+    fn check_creates_roles(&self, name: &str) -> Result<()> {
         let names = self.namespace();
         let own = names.scope.role;
-        let is_protected = other.role().is_some_and(|it| it.is_superuser || it.replicates);
-        if !names.is_superuser(own) && (is_protected || !names.role_has(own, |it| it.creates_roles))
-        {
-            fail!(
-                PRIVILEGE,
-                "permission denied to create, change or grant role \"{}\"",
-                other.name
-            );
+        if !names.is_superuser(own) && !names.role_has(own, |it| it.creates_roles) {
+            fail!(PRIVILEGE, "permission denied to create or change role \"{name}\"");
+        }
+        Ok(())
+    }
+
+    /// Fails unless the current role may grant another.
+    fn check_admin_option(&self, other: u32) -> Result<()> {
+        let names = self.namespace();
+        let own = names.scope.role;
+        let name = names.catalog.object_name(other);
+        if names.is_superuser(other) && !names.is_superuser(own) {
+            fail!(PRIVILEGE, "must be superuser to change or grant role \"{name}\"");
+        } else if !names.administers(own, other) {
+            let error = error!(PRIVILEGE, "permission denied to change or grant role \"{name}\"");
+            return Err(error.with_hint("That needs a grant of this role WITH ADMIN OPTION."));
+        }
+        Ok(())
+    }
+
+    /// Fails if only a role that has an attribute may change it, and the current one lacks it.
+    fn check_flag_change(&self, flag: RoleFlag) -> Result<()> {
+        let names = self.namespace();
+        let may_change = |own: &Role| match flag {
+            RoleFlag::Superuser => false,
+            RoleFlag::CreateDb => own.creates_databases,
+            RoleFlag::Replication => own.replicates,
+            RoleFlag::BypassRls => own.bypasses_policies,
+            RoleFlag::Inherit | RoleFlag::CreateRole | RoleFlag::Login => true,
+        };
+        if !names.is_superuser(names.scope.role) && !names.role_has(names.scope.role, may_change) {
+            fail!(PRIVILEGE, "only a role that has this attribute may give or change it");
         }
         Ok(())
     }
@@ -314,13 +378,9 @@ impl SessionState {
     }
 
     fn set_flag(&mut self, oid: u32, flag: RoleFlag, is_set: bool) -> Result<()> {
-        let names = self.namespace();
-        if is_powerful(flag) && is_set && !names.is_superuser(names.scope.role) {
-            fail!(PRIVILEGE, "must be superuser to give a role this attribute");
-        } else if oid == SUPERUSER
-            && !is_set
-            && matches!(flag, RoleFlag::Superuser | RoleFlag::Login)
-        {
+        if is_set {
+            self.check_flag_change(flag)?;
+        } else if oid == SUPERUSER && matches!(flag, RoleFlag::Superuser | RoleFlag::Login) {
             return Err(Error::unsupported("taking this attribute from the role postgres"));
         }
         self.edit_role(oid, |role| {
@@ -340,9 +400,9 @@ impl SessionState {
     fn set_membership(&mut self, role: u32, member: u32, is_granted: bool) -> Result<()> {
         let names = self.namespace();
         let object = names.catalog.object(role).expect("The statement has found it.");
-        self.check_role_administration(object)?;
+        self.check_admin_option(role)?;
         let title = format!("role \"{}\"", names.catalog.object_name(member));
-        let is_member = names.role_has(member, |it| it.member_of.contains(&role));
+        let is_member = self.has_membership(role, member);
         if [role, member].contains(&DATABASE_OWNER) {
             return Err(Error::unsupported("a membership of pg_database_owner"));
         } else if is_granted && names.memberships(role, false).contains(&member) {
@@ -378,9 +438,4 @@ impl SessionState {
             }
         });
     }
-}
-
-/// Returns whether only a superuser may give or change an attribute.
-fn is_powerful(flag: RoleFlag) -> bool {
-    matches!(flag, RoleFlag::Superuser | RoleFlag::Replication | RoleFlag::BypassRls)
 }

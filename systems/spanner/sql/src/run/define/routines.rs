@@ -13,8 +13,8 @@ use spanner_values::{
 use super::grants::Target;
 use crate::bind::{bind_body, without_position};
 use crate::catalog::{
-    Direction, Kind, Language, Object, Parameter, Routine, TRIGGER_TYPE, Table, is_polymorphic,
-    privilege, type_with_oid,
+    Direction, Kind, Language, Object, Parameter, Routine, STRICTNESS_MARK, TRIGGER_TYPE, Table,
+    is_polymorphic, privilege, type_with_oid,
 };
 use crate::run::{Context, SessionState};
 use crate::settings::{is_identity, spelling};
@@ -139,7 +139,8 @@ impl SessionState {
             returns_set: new.returns_set,
             body,
             is_standard: new.is_standard,
-            widths: Vec::new(),
+            // An old routine may create one with the same forms.
+            widths: if self.is_lenient { Vec::new() } else { vec![STRICTNESS_MARK] },
             volatility: 'v',
             is_strict: false,
             is_definer: false,
@@ -181,7 +182,7 @@ impl SessionState {
         let mut without_path = names.stored();
         Arc::make_mut(&mut without_path).scope.path.clear();
         let read = analysis.columns.iter().filter_map(|it| names.catalog.table(it.0).ok());
-        routine.widths = read.map(|it| (it.oid, it.columns.len())).collect();
+        routine.widths.extend(read.map(|it| (it.oid, it.columns.len())));
         routine.widths.dedup();
         routine.body = analysis.literals.freeze(&routine.body, &without_path, &environment)?;
         Ok(())

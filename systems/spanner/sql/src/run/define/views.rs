@@ -220,7 +220,7 @@ impl SessionState {
             fail!(TABLE_DEFINITION, "a view must keep its columns, and cannot use itself");
         }
         // The old query may have become invalid, and that is a reason to replace it.
-        if let (Ok(before), false) = (self.view_collations(old), self.is_in_routine) {
+        if let (Ok(before), false) = (self.view_collations(old), self.is_lenient) {
             let mut pairs = before.into_iter().zip(self.view_collations(new)?);
             if pairs.any(|(old, new)| old.ascii_name() != new.ascii_name()) {
                 fail!(TABLE_DEFINITION, "cannot change the collation of a view's column");

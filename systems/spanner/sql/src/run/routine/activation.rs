@@ -109,6 +109,7 @@ impl Activation {
             types: self.types.clone(),
             parameters: self.instance.parameters,
             preference: program.preference,
+            is_lenient: self.instance.is_lenient,
             widths: self.instance.widths.clone(),
             tables: self.tables.iter().map(|it| (it.name.clone(), it.row_type.clone())).collect(),
             ..Variables::default()

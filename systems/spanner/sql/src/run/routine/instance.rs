@@ -41,6 +41,8 @@ pub struct Instance {
     pub widths: Vec<(u32, usize)>,
     /// The built-in types whose names its body has taken for those of users.
     pub hidden_types: Vec<Type>,
+    /// Whether its text comes from a [lenient](crate::catalog::Routine::is_lenient) routine.
+    pub is_lenient: bool,
     /// The last plan of each fragment.
     pub plans: Vec<Mutex<Option<Arc<NestedPlan>>>>,
     _memory: Budget,
@@ -120,6 +122,7 @@ impl Context {
             returns_outputs_as_row: routine.returns_outputs_as_row(),
             widths: routine.widths.clone(),
             hidden_types: heading.hidden_types,
+            is_lenient: heading.is_lenient,
             _memory: memory,
         });
         self.cache().instances.insert((object.oid, variant), instance.clone());
@@ -130,10 +133,13 @@ impl Context {
     pub(super) fn inline_instance(&mut self, body: &str) -> Result<Arc<Instance>> {
         self.check_language_settings()?;
         let memory = self.database.reserve(PLAN_FACTOR * body.len())?;
-        let name = "inline_code_block".into();
-        let hidden_types = self.current_names().hidden_types();
-        let heading =
-            Heading { name, variables: vec!["found".into()], hidden_types, ..Heading::default() };
+        let heading = Heading {
+            name: "inline_code_block".into(),
+            variables: vec!["found".into()],
+            is_lenient: self.is_lenient,
+            hidden_types: self.current_names().hidden_types(),
+            ..Heading::default()
+        };
         let program = parse_procedural(body, &heading).map_err(without_position)?;
         let mut types = vec![Declared::of(Type::Bool)];
         add_declared_types(&self.current_names(), &program, &mut types, None)
@@ -150,6 +156,7 @@ impl Context {
             returns_outputs_as_row: false,
             widths: Vec::new(),
             hidden_types: heading.hidden_types,
+            is_lenient: heading.is_lenient,
             _memory: memory,
         }))
     }

@@ -295,9 +295,9 @@ impl Context {
         }
         let parameters = self.frame.parameters.clone();
         self.variables = plan.variables.clone().map(|it| (it, parameters));
-        let was_in_routine = std::mem::replace(&mut self.is_in_routine, true);
+        let was_lenient = std::mem::replace(&mut self.is_lenient, plan.is_lenient);
         let tag = self.utility(statement).await;
-        self.is_in_routine = was_in_routine;
+        self.is_lenient = was_lenient;
         self.variables = None;
         let tag = tag?;
         Ok(tag.strip_prefix("SELECT ").and_then(|count| count.parse().ok()).unwrap_or(0))

@@ -31,6 +31,7 @@ pub struct NestedPlan {
     pub table_slots: Vec<(usize, usize)>,
     /// The names that its query sees, if it is CREATE TABLE AS, which is planned when it runs.
     pub variables: Option<Variables>,
+    pub is_lenient: bool,
     pub depth: usize,
     pub has_collated_record: bool,
     pub is_row_by_row: bool,
@@ -105,6 +106,7 @@ impl SessionState {
             row_type: fields.map(|it| RowType::new(it.into_iter().map(column))),
             table_slots: variables.table_slots.clone(),
             variables: has_query.then_some(variables),
+            is_lenient: binder.is_lenient,
             depth: binder.plan_depth(),
             is_row_by_row: binder.is_row_by_row(),
             advances_sequence: binder.sequence_calls.advances(),

@@ -123,7 +123,10 @@ impl Context {
             types.push(ty);
         }
         let locate = |error| in_statement(error, &text);
-        let statements = spanner_syntax::parse_with_types(&text).map_err(locate)?;
+        let statements = match activation.instance.is_lenient {
+            true => spanner_syntax::parse_with_types(&text).map_err(locate)?,
+            false => spanner_syntax::parse_strictly(&text).map_err(locate)?,
+        };
         let mut variables = activation.variables(None);
         variables.types = types.iter().copied().map(Declared::of).collect();
         variables.parameters = types.len();

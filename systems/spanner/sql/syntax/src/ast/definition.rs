@@ -217,14 +217,15 @@ pub struct RoleGrant {
     pub roles: Vec<String>,
     pub members: Vec<RoleName>,
     pub is_granted: bool,
-    /// The option ADMIN.
-    pub is_admin: bool,
+    /// The option ADMIN, if it is named. A REVOKE that names it leaves the membership.
+    pub is_admin: Option<bool>,
     /// The option INHERIT, if it is named.
     pub inherits: Option<bool>,
     /// The option SET.
     pub may_set: bool,
     /// GRANTED BY.
     pub grantor: Option<RoleName>,
+    pub cascades: bool,
 }
 
 #[derive(Clone, Debug)]

@@ -127,6 +127,7 @@ impl<'a> Body<'_, 'a> {
             tokens.push((Token::End, bytes.start..bytes.start, position));
             let mut parser = Parser::new(self.sql.text, tokens);
             parser.hidden_types.clone_from(&self.heading.hidden_types);
+            parser.is_strict = self.sql.is_strict;
             parser.finish(Parser::statement_with_types)
         });
         let (statement, bare_types) = match parsed {

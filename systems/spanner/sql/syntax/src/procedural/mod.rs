@@ -30,6 +30,8 @@ pub struct Heading {
     pub result: Returned,
     /// Whether its body in SQL is RETURN or BEGIN ATOMIC.
     pub is_standard: bool,
+    /// Whether its body may have forms that PostgreSQL rejects, and release 5 has accepted.
+    pub is_lenient: bool,
     /// The built-in types whose names mean types of users.
     pub hidden_types: Vec<spanner_values::Type>,
 }
@@ -49,8 +51,7 @@ pub enum Returned {
 /// Parses a body in PL/pgSQL.
 pub fn parse_procedural(text: &str, heading: &Heading) -> Result<Program> {
     whole(text, |parser| {
-        parser.hidden_types.clone_from(&heading.hidden_types);
-        let mut body = Body::new(parser, heading);
+        let mut body = Body::new(parser, heading)?;
         body.options()?;
         let line = body.line();
         let label = body.opening_label()?;
@@ -65,8 +66,7 @@ pub fn parse_procedural(text: &str, heading: &Heading) -> Result<Program> {
 /// Parses a body in SQL.
 pub fn parse_sql_body(text: &str, heading: &Heading) -> Result<Program> {
     whole(text, |parser| {
-        parser.hidden_types.clone_from(&heading.hidden_types);
-        let mut body = Body::new(parser, heading);
+        let mut body = Body::new(parser, heading)?;
         body.program.preference = Preference::Column;
         let is_atomic = heading.is_standard && body.sql.eat("begin atomic");
         while *body.sql.peek() != Token::End && !(is_atomic && body.sql.eat("end")) {
@@ -104,7 +104,11 @@ struct Cursor {
 }
 
 impl<'p, 'a> Body<'p, 'a> {
-    fn new(sql: &'p mut Parser<'a>, heading: &'p Heading) -> Self {
+    fn new(sql: &'p mut Parser<'a>, heading: &'p Heading) -> Result<Self> {
+        sql.hidden_types.clone_from(&heading.hidden_types);
+        if !heading.is_lenient {
+            sql.become_strict()?;
+        }
         let mut body = Body {
             sql,
             heading,
@@ -117,7 +121,7 @@ impl<'p, 'a> Body<'p, 'a> {
         for name in &heading.variables {
             body.declare(&heading.name, Variable { name: name.clone(), ..Variable::default() });
         }
-        body
+        Ok(body)
     }
 
     /// Returns the line of the next token.

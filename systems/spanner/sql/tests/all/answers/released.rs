@@ -1,16 +1,34 @@
 //! Statements that PostgreSQL rejects or that are large, and that an earlier release has accepted.
-//! Most of them keep their meaning only in a routine or a stored view.
+//! Most of them keep their meaning only in a view or a routine that such a release has stored.
 
 use std::sync::Arc;
 
-use spanner_sql::Session;
+use spanner_keys::{Request, Timestamp, Write};
+use spanner_sql::{Map, Session};
 
-use crate::client::{node, replay, run};
+use crate::client::{connect, node, replay, run, wait};
+use crate::schema::{other_node, stored_catalog};
 
-/// Runs a definition as a routine does.
+/// Returns a session with the procedure `old`, as release 5 has stored it. It runs any statement.
+fn upgraded_session() -> Session {
+    let map = Arc::default();
+    let database = other_node(&map, 1);
+    let procedure = "create procedure old(text) language plpgsql as 'begin execute $1; end'";
+    run(&mut connect(&database), procedure);
+    let mut writes = Vec::new();
+    for (key, value) in stored_catalog(&map) {
+        let Ok(text) = str::from_utf8(&value) else { continue };
+        writes.push(Write::Put(key, text.replace(r#""widths":[[0,0]],"#, "").into()));
+    }
+    let transaction = database.begin();
+    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    connect(&other_node(&map, 2))
+}
+
+/// Runs a definition as a routine of release 5 does.
 fn define_in_routine(session: &mut Session, definition: &str) {
-    let outcome = run(session, &format!("do $do$ begin {definition}; end $do$"));
-    assert!(outcome.ends_with("DO"), "{definition}: {outcome}");
+    let outcome = run(session, &format!("call old($old$ {definition} $old$)"));
+    assert!(outcome.ends_with("CALL"), "{definition}: {outcome}");
 }
 
 /// Returns the rows of a query that is stored as a view.
@@ -39,7 +57,7 @@ fn expressions_keep_their_answers() {
 
 #[test]
 fn stored_views_keep_their_answers() {
-    let mut session = node(&Arc::default());
+    let mut session = upgraded_session();
     run(&mut session, "create table t (a int primary key); insert into t values (1), (2)");
     let recursion =
         |step: &str| format!("with recursive x (n) as (select 1 union all {step}) table x");
@@ -65,7 +83,8 @@ fn stored_views_keep_their_answers() {
     ] {
         assert_eq!(query_stored(&mut session, query), answer, "{query}");
     }
-    run(&mut session, "create function f(int) returns int language sql as 'select $1a'");
+    let function = "create function f(int) returns int language sql as 'select $1a'";
+    define_in_routine(&mut session, function);
     assert_eq!(run(&mut session, "select f(7)"), "7");
 }
 
@@ -174,7 +193,7 @@ fn triggers_do_not_make_a_statement_fail_that_ends_without_orphans() {
 
 #[test]
 fn an_index_without_a_name_obeys_if_not_exists() {
-    let mut session = node(&Arc::default());
+    let mut session = upgraded_session();
     run(&mut session, "create table t (a int, b int)");
     for column in ["a", "b", "a"] {
         define_in_routine(&mut session, &format!("create index if not exists on t ({column})"));
@@ -183,8 +202,8 @@ fn an_index_without_a_name_obeys_if_not_exists() {
 }
 
 #[test]
-fn in_a_routine_a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
-    let mut session = node(&Arc::default());
+fn in_an_old_routine_a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
+    let mut session = upgraded_session();
     run(&mut session, "create extension pg_trgm; create extension pgcrypto");
     let caller = "returns text language sql as";
     for name in ["to_tsvector", "show_trgm", "gen_salt"] {
@@ -192,9 +211,26 @@ fn in_a_routine_a_function_of_a_user_hides_a_built_in_one_of_a_later_release() {
         let created = run(&mut session, &format!("create function {name}(text) {body}"));
         assert_eq!(created, "CREATE FUNCTION", "{name}");
         let call = format!("select {name}('bf')");
-        run(&mut session, &format!("create function of_{name}() {caller} $$ {call} $$"));
+        let function = format!("create function of_{name}() {caller} $$ {call} $$");
+        define_in_routine(&mut session, &function);
         assert_eq!(run(&mut session, &format!("select of_{name}()")), "own", "{name}");
         assert_eq!(query_stored(&mut session, &call), "own", "{name}");
     }
     assert_eq!(run(&mut session, "select pg_catalog.to_tsvector('cats')"), "'cat':1");
+}
+
+/// The answers are those of PostgreSQL 15.
+#[test]
+fn a_new_routine_is_as_strict_as_a_client() {
+    replay(&mut node(&Arc::default()), include_str!("../../routines/strict.txt"));
+}
+
+/// The answers are those of PostgreSQL 15.
+#[test]
+fn a_function_of_an_extension_competes_with_that_of_a_user() {
+    let mut session = node(&Arc::default());
+    replay(&mut session, include_str!("../../routines/extensions.txt"));
+    // The stored text of this view would call the user's function.
+    let view = "create view v as select similarity('a', 'a')";
+    assert_eq!(run(&mut session, view), "ERROR:  0A000");
 }

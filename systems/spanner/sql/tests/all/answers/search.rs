@@ -343,3 +343,29 @@ fn a_row_with_too_many_bytes_of_entries_is_refused() {
     let row = "select repeat('k', 2600), array_agg(g) from generate_series(1, 60000) g";
     assert_eq!(run(session, &format!("insert into t {row}")), "ERROR:  54000");
 }
+
+/// The answers are those of PostgreSQL 15.
+#[test]
+fn a_headline_needs_each_occurrence_of_a_repeated_word() {
+    let mut session = node(&Arc::default());
+    let text = "one cat saw two dogs and another cat near the old barn cat cat door";
+    let options = "MaxWords=5, MinWords=2, StartSel=[, StopSel=]";
+    let query = format!("select ts_headline('simple', '{text}', 'cat & barn & cat', '{options}')");
+    assert_eq!(run(&mut session, &query), "[barn] [cat] [cat]");
+}
+
+#[test]
+fn answers_that_depend_on_the_internals_of_postgresql_are_refused() {
+    let mut session = node(&Arc::default());
+    for query in [
+        "select 'a'::tsquery < 'b'",
+        "select q from unnest('{a,b}'::tsquery[]) q order by q",
+        "select ts_rank('ab:1 abc:2'::tsvector, 'c | ab:* | d | e | ab | g | h | i')",
+    ] {
+        assert_eq!(run(&mut session, query), "ERROR:  0A000", "{query}");
+    }
+    assert_eq!(
+        run(&mut session, "select ts_rank('ab:1 abc:2'::tsvector, 'ab:* | ab')"),
+        "0.06079271"
+    );
+}

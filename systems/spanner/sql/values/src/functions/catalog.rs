@@ -9,7 +9,8 @@ const UTF8: i64 = 6;
 const SECONDS_BEFORE_2000: i64 = 946_684_800;
 
 const PRIVILEGES: &str = "INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER \
-    EXECUTE USAGE CREATE TEMPORARY CONNECT";
+    EXECUTE USAGE CREATE TEMPORARY CONNECT \
+    MAINTAIN";
 
 static GRANT: Columns = Columns::new(&[
     ("grantor", Type::Oid),
@@ -216,7 +217,7 @@ fn explode(item: &str, environment: &Environment) -> Result<Vec<Vec<Value>>> {
         _ => environment.names.find(Type::Regrole, &format!("\"{name}\"")),
     };
     let mut rows = Vec::new();
-    for (letter, name) in "arwdDxtXUCTc".chars().zip(PRIVILEGES.split(' ')) {
+    for (letter, name) in "arwdDxtXUCTcm".chars().zip(PRIVILEGES.split(' ')) {
         if let Some((_, rest)) = letters.split_once(letter) {
             let is_grantable = rest.starts_with('*').into();
             rows.push(vec![

@@ -33,7 +33,7 @@ pub(crate) struct Options {
 
 struct Piece<'a> {
     token: Token<'a>,
-    /// Its lexeme and its place, if the query has that lexeme.
+    /// The number of the term that it matches, as a word, and its place.
     hit: Option<(String, u16)>,
     /// Whether it repeats the piece before it, for another term with that lexeme.
     is_repeated: bool,
@@ -163,12 +163,15 @@ impl<'a> Headline<'a> {
             place += usize::from(has_position);
             let lexeme = if has_position { configuration.lexeme(token) } else { None };
             self.steps.take(terms.len())?;
-            let is_meant = |term: &&&Term| lexeme.as_ref().is_some_and(|it| term.accepts_word(it));
-            let count = terms.iter().filter(is_meant).count();
-            let hit = if count > 0 { lexeme.zip(Some(Position::at(place).place)) } else { None };
-            for number in 0..count.max(1) {
-                let is_repeated = number > 0;
-                self.pieces.push(Piece { token, hit: hit.clone(), is_repeated, is_shown: false });
+            let is_meant = |term: &Term| lexeme.as_ref().is_some_and(|it| term.accepts_word(it));
+            let mut is_repeated = false;
+            for number in (0..terms.len()).filter(|it| is_meant(terms[*it])) {
+                let hit = Some((number.to_string(), Position::at(place).place));
+                self.pieces.push(Piece { token, hit, is_repeated, is_shown: false });
+                is_repeated = true;
+            }
+            if !is_repeated {
+                self.pieces.push(Piece { token, hit: None, is_repeated, is_shown: false });
             }
             check_size(self.pieces.len() * size_of::<Piece>())?;
         }
@@ -181,7 +184,7 @@ impl<'a> Headline<'a> {
         let longest = (max_words * COVER_TOKENS_PER_WORD).max(LEAST_COVER_TOKENS);
         let longest = longest.saturating_mul(*max_fragments.max(&1)) as usize;
         let mut query = query.clone();
-        query.ignore_weights();
+        query.number_terms(&mut 0);
         let mut indexes = Vec::new();
         let mut hits = Vec::new();
         for (index, piece) in self.pieces.iter().enumerate() {

@@ -96,11 +96,15 @@ impl Query {
         nodes
     }
 
-    pub(super) fn ignore_weights(&mut self) {
+    /// Replaces each term by its place among [`Self::terms`], as a plain word.
+    pub(super) fn number_terms(&mut self, next: &mut usize) {
         match self {
-            Query::Term(term) => term.weights = 0,
-            Query::Not(inner) => inner.ignore_weights(),
-            Query::Pair(_, pair) => pair.iter_mut().for_each(Query::ignore_weights),
+            Query::Term(term) => {
+                *term = Term { word: next.to_string(), ..Term::default() };
+                *next += 1;
+            }
+            Query::Not(inner) => inner.number_terms(next),
+            Query::Pair(_, pair) => pair.iter_mut().rev().for_each(|it| it.number_terms(next)),
         }
     }
 

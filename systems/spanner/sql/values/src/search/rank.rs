@@ -4,7 +4,7 @@ use super::Steps;
 use super::matching::{Hit, lexemes_of, matches_hits};
 use super::query::{Operator, Query, Term};
 use super::vector::{LAST_PLACE, Lexeme, Position};
-use crate::{Result, Value, fail};
+use crate::{Error, Result, Value, fail};
 
 const DEFAULT_WEIGHTS: [f32; 4] = [0.1, 0.2, 0.4, 1.0];
 
@@ -25,6 +25,9 @@ const LEAST_RANK: f32 = 1e-20;
 /// Words that are further apart have the least closeness.
 const MAX_CLOSE_DISTANCE: u16 = 100;
 const LEAST_CLOSENESS: f32 = 1e-30;
+
+/// PostgreSQL keeps the order of equal words when it sorts this many terms, but not with more.
+const MAX_STABLE_TERMS: usize = 6;
 
 /// The cost of a pair of positions, in steps.
 const PAIR_STEPS: usize = 4;
@@ -60,6 +63,11 @@ impl Ranking<'_> {
     pub fn by_frequency(&self) -> Result<f64> {
         let mut terms = self.query.terms();
         terms.sort_by_key(|it| &it.word);
+        let is_ambiguous = |[a, b]: &[&Term; 2]| a.word == b.word && a.is_prefix != b.is_prefix;
+        if terms.len() > MAX_STABLE_TERMS && terms.array_windows().any(is_ambiguous) {
+            let feature = "ts_rank of a long query that has one word with and without :*";
+            return Err(Error::unsupported(feature).with_hint("Use ts_rank_cd."));
+        }
         terms.dedup_by_key(|it| &it.word);
         let needs_all = matches!(self.query, Query::Pair(Operator::And | Operator::Phrase(_), _));
         let mut rank = if needs_all && terms.len() > 1 {
