@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, value_parser};
 use commands::failure::{Failure, VIOLATION, conclude};
 use commands::file;
-use commands::print::{print_named_report, print_report};
+use commands::print::print_report;
 
 /// The experiment.
 #[derive(Args)]
@@ -67,7 +67,7 @@ impl Impossible {
                     return Err(Failure::new(why));
                 }
                 // The violation is the expected result, not a failure.
-                print_named_report("check", &lab::disagreement(&[("k", messengers)]), json)
+                print_report(&lab::disagreement(&[("k", messengers)]), json)
             }
             Experiment::Flp { events, story, json } => {
                 file::Output::Story.check(story.as_deref())?;
@@ -80,7 +80,7 @@ impl Impossible {
                 if !(2..=9).contains(&nodes) {
                     return Err(Failure::new("--nodes must be 2 to 9"));
                 }
-                print_named_report("cap", &lab::cap::measure(nodes, runs), json)
+                print_report(&lab::cap::measure(nodes, runs), json)
             }
         }
     }

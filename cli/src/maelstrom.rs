@@ -1,6 +1,5 @@
 //! `synod maelstrom`: our protocols as Maelstrom nodes, and a harness that tests any nodes.
 
-use std::fmt::{self, Display};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -10,12 +9,11 @@ use commands::print::{print_json, print_line, print_report};
 use commands::watch::interrupt;
 use histories::transactions::ExpectedIsolation;
 use maelstrom::harness::{
-    self, Concurrency, Config, LatencyDistribution, MAX_NODES, Options, Percentiles, Topology,
+    self, Concurrency, Config, LatencyDistribution, MAX_NODES, Options, Topology,
 };
 use maelstrom::node::{self, Protocol};
 use maelstrom::{CHALLENGES, Challenge, Measurement, Workload};
 use model::Named;
-use serde::Serialize;
 use serde_json::json;
 
 /// The largest number of seconds or milliseconds in a flag. The clock can add 31 years.
@@ -211,7 +209,7 @@ fn protocols_as_json() -> Vec<serde_json::Value> {
     let as_json = |protocol: &Protocol| {
         let names: Vec<String> = protocol.workloads.iter().map(Workload::to_string).collect();
         let Protocol { name, description, .. } = protocol;
-        json!({ "name": name, "description": description, "what": description, "workloads": names })
+        json!({ "name": name, "description": description, "workloads": names })
     };
     node::PROTOCOLS.iter().map(as_json).collect()
 }
@@ -231,25 +229,6 @@ fn fraction(text: &str) -> Result<f64, &'static str> {
     fraction.filter(|fraction| (0.0..=1.0).contains(fraction)).ok_or("write 0 to 1, or total")
 }
 
-/// A result whose JSON has two fields under a second name as well, for programs that read those.
-#[derive(Serialize)]
-struct WithAliases<'r, R> {
-    #[serde(flatten)]
-    result: &'r R,
-    /// `indefinite`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    unknown: Option<u64>,
-    /// `propagation_ms`; `None` if the result omits that field.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stable_ms: Option<Option<Percentiles>>,
-}
-
-impl<R: Display> Display for WithAliases<'_, R> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.result.fmt(f)
-    }
-}
-
 /// Returns the path of this program.
 fn this_program() -> Result<PathBuf, Failure> {
     std::env::current_exe()
@@ -265,8 +244,7 @@ impl Test {
         commands::lab::trace::can_draw(self.diagram.as_deref())?;
         let report = harness::run_with(&self.config()?, &self.options(), interrupt());
         let report = report.map_err(Failure::new)?;
-        let (unknown, stable_ms) = (Some(report.indefinite), report.propagation_ms.map(Some));
-        print_report(&WithAliases { result: &report, unknown, stable_ms }, self.json)?;
+        print_report(&report, self.json)?;
         let code = match (report.is_violated(), report.is_valid() && !report.interrupted) {
             (true, _) => VIOLATION,
             (false, true) => 0,
@@ -354,9 +332,7 @@ impl Glomers {
                 return conclude(if all_met { 0 } else { VIOLATION }, Err(Failure::new(why)));
             }
             let measurement = challenge.measure(&report);
-            let stable_ms = Some(measurement.propagation_ms);
-            let printed = WithAliases { result: &measurement, unknown: None, stable_ms };
-            print_report(&printed, self.json)?;
+            print_report(&measurement, self.json)?;
             all_met &= measurement.is_met;
         }
         conclude(if all_met { 0 } else { VIOLATION }, Ok(()))

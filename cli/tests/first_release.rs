@@ -1,72 +1,8 @@
-//! The flags, names, files and JSON fields of the first release, commit e9f4f4b, keep working.
+//! The plans, failures and stories of the first release, commit e9f4f4b, are still read.
 
 use serde_json::Value;
 
 use crate::lab_input::{sample, synod};
-
-/// Runs a command whose words are separated by spaces, and returns its exit code and JSON.
-fn json(words: &str, input: &str) -> (i32, Value) {
-    let outcome = synod(&format!("{words} --json"), input.as_bytes());
-    (outcome.code, serde_json::from_str(&outcome.out).unwrap_or_else(|_| panic!("{outcome:?}")))
-}
-
-#[test]
-fn former_flags_are_hidden_aliases() {
-    for (command, flags) in [
-        ("chaos", &["--pause", "--patience"][..]),
-        ("run raft", &["--pause", "--patience"]),
-        ("check raft", &["--alarms"]),
-    ] {
-        for flag in flags {
-            let help = synod(&format!("{command} {flag} 1 --help"), b"");
-            assert!(help.code == 0 && !help.out.contains(flag), "{command} {flag}: {help:?}");
-        }
-    }
-    // The violation ends each check early.
-    let check = "check paxos --quick --mutant fewer-promises";
-    let bounds = |flag| json(&format!("{check} {flag} 1"), "").1["bounds"].clone();
-    assert_ne!(bounds("--alarms"), json(check, "").1["bounds"]);
-    assert_eq!(bounds("--alarms"), bounds("--timeouts"));
-}
-
-#[test]
-fn former_mutants_and_parameters_choose_the_same_variant() {
-    let folder = tempfile::tempdir().unwrap();
-    let saved = folder.path().join("failure.json").display().to_string();
-    for (protocol, former, current) in [
-        ("causal-link", "--set asked=1", "--set senders=1"),
-        ("vector-clock", "--set asked=1", "--set active=1"),
-        ("batched-broadcast", "--set asked=1", "--set broadcasters=1"),
-        ("chandy-lamport", "--set beginners=1", "--set initiators=1"),
-        ("ricart-agrawala", "--set inner=false", "--set invariants=none"),
-        ("paxos", "--set inside=false", "--set invariants=none"),
-        ("phase-king", "--set traitors=2", "--set byzantine=2"),
-        ("abd", "--set writers=one --set reading=1", "--set single_writer=true --set readers=1"),
-        ("abd", "--set writing=2", "--set writers=2"),
-        ("raft", "--set judged=interface --set asked=2", "--set invariants=none --set clients=2"),
-        ("raft", "--mutant take-stale-term", "--mutant accept-stale-term"),
-        ("store", "--mutant read-unasked", "--mutant unconfirmed-read"),
-        ("deterministic-consensus", "--mutant tell-nobody", "--mutant no-announcement"),
-    ] {
-        let variant = |flags| {
-            let words = format!("sim {protocol} --runs 1 --no-shrink --save {saved} {flags}");
-            json(&words, "").1["variant"].clone()
-        };
-        assert!(variant(former).is_object(), "{protocol} {former}");
-        assert_eq!(variant(former), variant(current), "{protocol} {former}");
-    }
-    for (specification, mutant) in [
-        ("termination-detection-spec", "overlook-messages"),
-        ("echo-spec", "answer-early"),
-        ("echo-spec", "last-asker"),
-        ("two-phase-spec", "commit-unasked"),
-        ("blocking-commit-spec", "abort-untold"),
-        ("non-blocking-commit-spec", "forget-the-dead"),
-    ] {
-        let (code, report) = json(&format!("check {specification} --mutant {mutant}"), "");
-        assert_eq!(code, 1, "{report}");
-    }
-}
 
 #[test]
 fn former_plans_inject_their_faults() {
@@ -122,34 +58,15 @@ fn former_stories_are_replayed_and_compared() {
 }
 
 #[test]
-fn renamed_fields_are_printed_under_both_names() {
+fn a_failure_with_both_names_of_a_field_replays_unless_they_differ() {
     let failure = sample("first_release/paxos-failure.json");
-    let folder = tempfile::tempdir().unwrap();
-    let campaign = format!("sim paxos --mutant fewer-votes --save {}/f", folder.path().display());
-    for (words, fields) in [
-        ("list paxos", &[("/commands", "/verbs"), ("/parameters", "/knobs")][..]),
-        ("check echo-spec --quick", &[("/queued", "/waiting"), ("/stats/expanded", "/stats/left")]),
-        (
-            "trace paxos",
-            &[("/events/0/kind", "/events/0/what"), ("/events/0/timers", "/events/0/alarms")],
-        ),
-        ("sim paxos --replay -", &[("/marks", "/seen"), ("/fault_counts/blocked", "/tally/clogs")]),
-        ("run central-mutex --requests 1", &[("/requests", "/asked"), ("/indications", "/told")]),
-        ("impossible cap --runs 1 --nodes 3", &[("/rows/0/reads/max", "/rows/0/reads/most")]),
-        (&campaign, &[("/first_failure/check_every", "/first_failure/judge_every")]),
-    ] {
-        let (_, report) = json(words, &failure);
-        for (current, former) in fields {
-            assert!(report.pointer(former).is_some(), "{words}: {former}");
-            assert_eq!(report.pointer(former), report.pointer(current), "{words}");
-        }
-        // A failure with both names can be replayed, unless only one of them was edited.
-        if let Some(mut failure) = report.get("first_failure").cloned() {
-            assert_eq!(json("sim paxos --replay -", &failure.to_string()).0, 1);
-            failure["plan"]["climate"]["loss_ppm"] = 123.into();
-            assert_eq!(json("sim paxos --replay -", &failure.to_string()).0, 2);
-        }
-    }
+    let mut failure: Value = serde_json::from_str(&failure).unwrap();
+    let replay = |failure: &Value| synod("sim paxos --replay -", failure.to_string().as_bytes());
+    failure["plan"]["byzantine"] = failure["plan"]["traitors"].clone();
+    assert_eq!(replay(&failure).code, 1);
+    failure["plan"]["traitors"] = 1.into();
+    let run = replay(&failure);
+    assert!(run.code == 2 && run.errors.contains("is a former name"), "{run:?}");
 }
 
 #[test]

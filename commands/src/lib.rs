@@ -26,9 +26,7 @@ pub mod completions;
 pub mod drill;
 pub mod failure;
 pub mod file;
-mod former_names;
 pub mod installed;
-pub mod json;
 #[cfg(feature = "lab")]
 pub mod lab;
 #[cfg(feature = "serve")]
@@ -41,7 +39,6 @@ pub mod program;
 pub mod report;
 #[cfg(feature = "serve")]
 pub mod service;
-pub mod strict;
 #[cfg(feature = "served-system")]
 pub mod system;
 #[cfg(feature = "serve")]

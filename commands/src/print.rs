@@ -11,8 +11,6 @@ use std::sync::{OnceLock, PoisonError, RwLock};
 use serde::Serialize;
 
 use crate::failure::Failure;
-use crate::former_names;
-use crate::json::Json;
 use crate::name;
 
 /// The first error of standard output. Nothing is written after it.
@@ -116,39 +114,14 @@ pub fn visible(text: impl Display) -> String {
     })
 }
 
+/// Returns one line of JSON.
+pub fn json_line(value: &impl Serialize) -> Result<String, Failure> {
+    serde_json::to_string(value).map_err(|error| Failure::new(error.to_string()))
+}
+
 /// Prints one line of JSON.
 pub fn print_json(value: &impl Serialize) -> Result<(), Failure> {
-    print_line(serde_json::to_string(value).map_err(|error| Failure::new(error.to_string()))?);
-    Ok(())
-}
-
-/// Returns one line of JSON in which renamed fields also have their former names. `name` says what
-/// the document is: `check`, `outcome`.
-pub fn document(name: &str, value: &impl Serialize) -> Result<String, Failure> {
-    let line = serde_json::to_string(value).and_then(|line| {
-        let mut json: Json = serde_json::from_str(&line)?;
-        former_names::add_former_fields(name, &mut json);
-        serde_json::to_string(&json)
-    });
-    line.map_err(|error| Failure::new(error.to_string()))
-}
-
-/// Prints a [`document`].
-pub fn print_document(name: &str, value: &impl Serialize) -> Result<(), Failure> {
-    document(name, value).map(print_line)
-}
-
-/// Prints a report, as text or as the [`document`] with this name.
-pub fn print_named_report(
-    name: &str,
-    report: &(impl Serialize + Display),
-    as_json: bool,
-) -> Result<(), Failure> {
-    if as_json {
-        return print_document(name, report);
-    }
-    print_line(report);
-    Ok(())
+    json_line(value).map(print_line)
 }
 
 /// Prints a report.

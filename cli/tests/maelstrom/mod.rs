@@ -18,16 +18,14 @@ fn json(words: &str, more: &[&str]) -> (Value, Option<i32>) {
 }
 
 #[test]
-fn fields_and_protocols_have_their_second_names() {
+fn reports_and_protocols_are_printed_as_json() {
     let (report, code) =
         json("test g-set --protocol eager-broadcast --seconds 1 --min-ok 20 --recovery 2", &[]);
-    assert_eq!((code, report["unknown"].as_u64()), (Some(0), Some(0)), "{report}");
-    assert!(report["stable_ms"].is_object() && report["stable_ms"] == report["propagation_ms"]);
-    let (measured, _) = json("glomers 1 --seconds 0", &[]);
-    assert_eq!(measured.get("stable_ms"), Some(&Value::Null), "{measured}");
+    assert_eq!((code, report["indefinite"].as_u64()), (Some(0), Some(0)), "{report}");
+    assert!(report["propagation_ms"].is_object(), "{report}");
     let (list, _) = json("list", &[]);
-    assert!(list[0]["what"].is_string() && list[0]["what"] == list[0]["description"], "{list}");
-    assert_eq!(maelstrom("node --protocol alone", &[]).status.code(), Some(0));
+    assert!(list[0]["description"].is_string(), "{list}");
+    assert_eq!(maelstrom("node --protocol standalone", &[]).status.code(), Some(0));
 }
 
 #[test]

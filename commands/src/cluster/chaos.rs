@@ -12,7 +12,7 @@ use crate::failure::{Failure, conclude};
 use crate::file;
 use crate::lab::variant::Saved;
 use crate::name;
-use crate::print::{print_line, print_named_report};
+use crate::print::{print_line, print_report};
 use crate::watch::ProgressLine;
 
 /// The report of a run and its histories, each as JSON lines with the name of its model, or why
@@ -35,10 +35,10 @@ pub struct ChaosFlags {
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u64).range(1..=1000))]
     pub clients: u64,
     /// Milliseconds between a response and the client's next request
-    #[arg(long, alias = "pause", default_value_t = 5)]
+    #[arg(long, default_value_t = 5)]
     think_time: u64,
     /// Milliseconds that a client waits for a response
-    #[arg(long, alias = "patience", default_value_t = 2000)]
+    #[arg(long, default_value_t = 2000)]
     timeout: u64,
     /// Write the history to this file, with its faults, as JSON lines for `synod verify`
     #[arg(long, value_name = "FILE", default_value = "synod-history.jsonl")]
@@ -107,7 +107,7 @@ impl ChaosFlags {
             commands.push(format!("history: {verify} {path} --model {model}"));
         }
         report.file = Some(self.history.clone());
-        print_named_report("chaos", &report, self.json)?;
+        print_report(&report, self.json)?;
         if !self.json && written.is_ok() {
             commands.into_iter().for_each(print_line);
         }

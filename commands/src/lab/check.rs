@@ -15,7 +15,7 @@ use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
 use crate::file;
 use crate::lab::variant::{MAX_THREADS, Variant};
 use crate::name::in_text;
-use crate::print::{is_output_closed, print_document, print_line, print_named_report};
+use crate::print::{is_output_closed, print_json, print_line, print_report};
 use crate::watch::{ProgressLine, interrupt};
 
 /// What to check, and within which bounds.
@@ -41,7 +41,7 @@ pub struct Check {
     #[arg(long)]
     crashes: Option<u16>,
     /// Maximum number of timers that fire in a run, over all nodes
-    #[arg(long, alias = "alarms")]
+    #[arg(long)]
     timeouts: Option<u16>,
     /// Let nodes flush at any time, not only right after each event (more states)
     #[arg(long)]
@@ -157,7 +157,7 @@ impl Check {
         result: impl Serialize + Display,
     ) -> Result<(), Failure> {
         let explanation = self.explain(entry, report);
-        print_named_report("check", &Explained { explanation, result }, self.json)?;
+        print_report(&Explained { explanation, result }, self.json)?;
         let written = match &report.violation {
             Some(_) => self.write_counterexample(entry, &report.story),
             None => Ok(()),
@@ -226,7 +226,7 @@ impl Check {
             }
             let report = self.explore(entry)?;
             match self.json {
-                true => print_document("check", &report)?,
+                true => print_json(&report)?,
                 false => print_line(report.line()),
             }
             // A violation is worse than an unknown verdict.

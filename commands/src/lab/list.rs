@@ -8,7 +8,7 @@ use simulator::story::{RequestForm, request_forms};
 use crate::failure::Failure;
 use crate::lab::external::{self, ExternalProtocol};
 use crate::name::command;
-use crate::print::{print_document, print_line, print_notice};
+use crate::print::{print_json, print_line, print_notice};
 
 /// What to list, and how.
 #[derive(Args)]
@@ -41,14 +41,14 @@ impl List {
         if let Some(name) = &self.protocol {
             let entry = exhibit::find(name).map_err(Failure::new)?;
             match self.json {
-                true => print_document("list", &entry_as_json(entry))?,
+                true => print_json(&entry_as_json(entry))?,
                 false => describe(entry),
             }
             return Ok(());
         }
         for entry in exhibit::registry() {
             match self.json {
-                true => print_document("list", &entry_as_json(entry))?,
+                true => print_json(&entry_as_json(entry))?,
                 false => print_line(format_args!("{:<24} {}", entry.card.name, entry.card.what)),
             }
         }

@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use crate::failure::{Failure, UNKNOWN, VIOLATION, conclude};
 use crate::lab::variant::{Saved, Variant};
-use crate::print::{print_line, print_named_report};
+use crate::print::{print_line, print_report};
 use crate::watch::interrupt;
 
 /// Which protocol to run, and what its clients do.
@@ -30,10 +30,10 @@ pub struct Run {
     #[arg(long, default_value_t = 10, conflicts_with = "plan")]
     requests: u64,
     /// Milliseconds between an indication and the client's next request
-    #[arg(long, alias = "pause", default_value_t = 10, conflicts_with = "plan")]
+    #[arg(long, default_value_t = 10, conflicts_with = "plan")]
     think_time: u64,
     /// Milliseconds that a client waits for an indication before its next request
-    #[arg(long, alias = "patience", default_value_t = 1000, conflicts_with = "plan")]
+    #[arg(long, default_value_t = 1000, conflicts_with = "plan")]
     timeout: u64,
     /// Perform the requests and faults of this plan instead (`synod sim PROTOCOL --draw FILE`, or a
     /// saved failure): crashes, pauses, partitions, slow and lossy links, slow disks, wrong clocks
@@ -141,7 +141,7 @@ impl Run {
             None => 0,
         };
         let report = RunReport { report, interrupted };
-        print_named_report("run", &report, self.json)?;
+        print_report(&report, self.json)?;
         let drawn = match &self.diagram {
             Some(file) => crate::lab::trace::write(&report.report.trace, file),
             None => Ok(()),

@@ -16,7 +16,7 @@ use crate::lab::reports::{Reports, is_unknown};
 use crate::lab::sharding;
 use crate::lab::variant::{MAX_THREADS, Saved, Variant, with_bandwidth};
 use crate::name::command;
-use crate::print::{is_output_closed, print_document, print_line, print_named_report};
+use crate::print::{is_output_closed, print_json, print_line, print_report};
 use crate::watch::{ProgressLine, interrupt};
 
 /// How long a protocol is simulated, unless `--seconds` or `--runs` says otherwise: long enough for
@@ -177,7 +177,7 @@ impl Sim {
 
     /// Prints reports, and saves the first failure.
     fn report(&self, reports: &Reports) -> Result<(), Failure> {
-        print_named_report("sim", reports, self.json)?;
+        print_report(reports, self.json)?;
         let report = reports.decisive();
         self.finish(exhibit::find(&report.subject).map_err(Failure::new)?, report)
     }
@@ -193,7 +193,7 @@ impl Sim {
             }
             let report = self.simulate(entry, 1)?;
             match (self.json, &report.first_failure) {
-                (true, _) => print_document("sim", &report)?,
+                (true, _) => print_json(&report)?,
                 (false, None) => print_line(report.line()),
                 (false, Some(_)) => print_line(&report),
             }
@@ -220,7 +220,7 @@ impl Sim {
         }
         for protocol in external::all() {
             let shards = others.iter().filter(|reports| reports.first.subject == protocol.name);
-            let lines = shards.map(|reports| crate::print::document("sim", reports));
+            let lines = shards.map(|reports| crate::print::json_line(reports));
             let lines: Vec<String> = lines.collect::<Result<_, _>>()?;
             if !lines.is_empty() {
                 first = first.and(self.merge_external(protocol, &lines.join("\n")));
@@ -381,7 +381,7 @@ impl Sim {
         let code = outcome.violation.as_ref().map_or(0, exit_code);
         match self.json {
             true if code == 0 && expected.is_some() => {}
-            true => print_document("outcome", &outcome)?,
+            true => print_json(&outcome)?,
             false => {
                 let lines = outcome.trace.iter().flat_map(simulator::trace::Trace::lines);
                 lines.for_each(print_line);

@@ -11,7 +11,7 @@ use crate::file;
 use crate::lab::built_in::STORIES;
 use crate::lab::variant::Variant;
 use crate::lab::{external, legacy, spelling};
-use crate::print::{print_document, print_line, print_notice};
+use crate::print::{print_json, print_line, print_notice};
 
 /// The story to replay.
 #[derive(Args)]
@@ -63,13 +63,10 @@ impl Story {
         let explanation = runs.explain(&settings, &text).map_err(fail)?;
         let difference = difference(&text, &now);
         match self.json {
-            true => print_document(
-                "story",
-                &json!({
-                    "subject": header.subject, "nodes": header.nodes, "text": now,
-                    "differs": difference, "explanation": explanation,
-                }),
-            )?,
+            true => print_json(&json!({
+                "subject": header.subject, "nodes": header.nodes, "text": now,
+                "differs": difference, "explanation": explanation,
+            }))?,
             false => {
                 print_line(now.trim_end());
                 explanation.iter().for_each(|why| print_line(format_args!("\n{why}")));

@@ -10,7 +10,7 @@ use simulator::trace::{EventKind, Trace};
 use crate::failure::Failure;
 use crate::file;
 use crate::lab::variant::{Saved, Variant, with_bandwidth};
-use crate::print::{document, print_document, print_line, print_notice};
+use crate::print::{json_line, print_json, print_line, print_notice};
 
 /// The run, and how to show it.
 #[derive(Args)]
@@ -109,7 +109,7 @@ impl Show {
                 print_notice(format_args!("wrote {}", file.display()));
                 Ok(())
             }
-            (None, true, trace) => print_document("trace", trace),
+            (None, true, trace) => print_json(trace),
             (None, false, trace) => {
                 trace.lines().iter().for_each(print_line);
                 Ok(())
@@ -201,7 +201,7 @@ fn write_all(traces: &[Trace], options: Options, file: &Path) -> Result<(), Fail
         Format::Page => draw::page(traces, &options),
         Format::Picture => draw::svg(&draw::without_internal(trace), &Options::default()),
         Format::ShiViz => draw::shiviz(trace),
-        Format::Json => document("trace", trace)?,
+        Format::Json => json_line(trace)?,
     };
     file::write(file, text)
 }

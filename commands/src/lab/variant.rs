@@ -9,10 +9,9 @@ use simulator::{Bandwidth, Equipment, Plan, Violation};
 
 use crate::failure::Failure;
 use crate::file;
-use crate::json::Json;
-use crate::lab::{legacy, plan, spelling};
+use crate::lab::json::Json;
+use crate::lab::{legacy, plan, spelling, strict};
 use crate::print::print_notice;
-use crate::strict;
 
 /// The maximum number of threads, more than machines have cores. Each needs a stack and, in the
 /// checker, a share of the memory.
@@ -45,7 +44,7 @@ impl Variant {
             without: None,
         };
         let Ok(entry) = exhibit::find(protocol) else { return settings };
-        spelling::in_settings(entry, legacy::current_settings(entry.card.name, settings))
+        spelling::in_settings(entry, settings)
     }
 }
 

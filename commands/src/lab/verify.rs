@@ -13,7 +13,7 @@ use crate::failure::{Failure, VIOLATION, conclude};
 use crate::file;
 use crate::lab::built_in::SAMPLES;
 use crate::lab::history_picture::HistoryPicture;
-use crate::print::{print_document, print_json, print_line, print_notice};
+use crate::print::{print_json, print_line, print_notice};
 
 /// The histories to check, and what to check them against.
 #[derive(Args)]
@@ -268,9 +268,7 @@ impl Verify {
     ) -> Result<(), Failure> {
         let file = (self.files.len() > 1).then_some(file);
         match (self.json, file) {
-            (true, _) => {
-                print_document("verify", &InFile { file, report, warnings: verifier.warnings() })?
-            }
+            (true, _) => print_json(&InFile { file, report, warnings: verifier.warnings() })?,
             (false, Some(file)) => print_line(format_args!("{file}: {report}")),
             (false, None) => print_line(report),
         }

@@ -115,8 +115,6 @@ pub static PROTOCOLS: &[Protocol] = &[
 /// # Errors
 /// No protocol has this name; the text lists all names.
 pub fn find(name: &str) -> Result<&'static Protocol, String> {
-    // `alone` is another name of `standalone`.
-    let name = if name == "alone" { "standalone" } else { name };
     PROTOCOLS.iter().find(|protocol| protocol.name == name).ok_or_else(|| {
         let names: Vec<&str> = PROTOCOLS.iter().map(|protocol| protocol.name).collect();
         format!("{name:?} cannot be a Maelstrom node; choose one of {}", names.join(", "))

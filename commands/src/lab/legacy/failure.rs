@@ -4,7 +4,7 @@
 use exhibit::{Runs, Settings};
 use simulator::{Failure, Plan, Violation};
 
-use crate::json::Json;
+use crate::lab::json::Json;
 
 /// How many seeds are tried. A shrunk plan takes a millisecond or so.
 const SEEDS: u64 = 200;

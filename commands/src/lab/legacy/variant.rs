@@ -1,4 +1,4 @@
-//! The former names of mutants and parameters.
+//! The former names of mutants and parameters in saved failures and stories.
 
 use exhibit::Settings;
 

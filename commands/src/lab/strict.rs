@@ -10,8 +10,8 @@ use serde::de::{
 };
 use serde_json::Value;
 
-use crate::former_names;
-use crate::json::Json;
+use super::json::Json;
+use super::legacy;
 
 /// Reads a document; `name` says which former names it may have. The error lists all unknown keys.
 pub fn read<T: DeserializeOwned>(name: &str, json: &Json) -> Result<T, String> {
@@ -62,10 +62,10 @@ impl<'a> Place<'a> {
         })
     }
 
-    /// Returns whether to read a field. A former name beside the current one, as `--json` prints
-    /// both, must have the same value.
+    /// Returns whether to read a field. A former name beside the current one must have the same
+    /// value: the `--json` of releases 2 to 5 has both.
     fn admits(&self, name: &str, value: &Json, known: &[&str]) -> bool {
-        let current = former_names::current_field(self.owner, name);
+        let current = legacy::current_field(self.owner, name);
         let problem = match self.json.get(current).filter(|_| current != name) {
             _ if !known.contains(&current) => unknown("key", name, known),
             None => return true,
@@ -134,7 +134,7 @@ impl<'a> Deserializer<'a> for Place<'a> {
         };
         let admitted = fields.iter().filter(|(name, value)| self.admits(name, value, known));
         let fields = admitted.map(|(name, json)| {
-            let current = former_names::current_field(self.owner, name);
+            let current = legacy::current_field(self.owner, name);
             (current, self.field(name, current, json))
         });
         // All keys are checked before the first value can fail.
@@ -157,7 +157,7 @@ impl<'a> Deserializer<'a> for Place<'a> {
                 return self.locate(Err(Error::custom(why)));
             }
         };
-        let current = former_names::current_variant(of, name);
+        let current = legacy::current_variant(of, name);
         self.locate(match known.contains(&current) {
             true => visitor.visit_enum(self.field(name, current, content)),
             false => Err(Error::custom(unknown("kind", name, known))),
