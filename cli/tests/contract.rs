@@ -48,7 +48,7 @@ const WITHOUT_JSON: &[&str] = &[
 ];
 
 /// The flags that name a cluster, and may only be aliases of `--endpoints`.
-const ALIASES: &[&str] = &["bigtable", "binder", "contact", "endpoint", "into", "servers"];
+const ALIASES: &[&str] = &["bigtable", "binder"];
 
 /// A directory in which the program of a system runs.
 struct Machine {

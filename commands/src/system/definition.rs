@@ -104,11 +104,6 @@ pub trait System: Args + 'static {
         Vec::new()
     }
 
-    /// Returns a warning for `config check` if the settings may not suit the data of a node.
-    fn data_warning(&self, _data: &Path) -> Option<String> {
-        None
-    }
-
     /// Prepares a cluster of `up` or `chaos` that keeps its files in `data`. Only `up` has a base
     /// port.
     ///

@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::addresses::{ADMIN, loopback};
 use super::definition::{Replication, Surroundings, System};
-use super::drill_profile::{BackupFlags, DrillProfile};
+use super::drill_profile::{BackupPort, DrillProfile};
 use super::node_flags::NodeFlags;
 use crate::drill::{
     self, BankConnector, Connector, Departure, Design, Machine, Procedure, Runbook, Shell,
@@ -87,7 +87,7 @@ impl Runbook for SystemRunbook<'_> {
     fn exemption(&self, procedure: Procedure) -> Option<&'static str> {
         match self.profile.exemptions.iter().find(|(exempt, _)| *exempt == procedure) {
             Some((_, why)) => Some(why),
-            None if procedure == Procedure::Backup => self.backup_flags().err(),
+            None if procedure == Procedure::Backup => self.backup_port().err(),
             None => None,
         }
     }
@@ -161,7 +161,7 @@ impl Runbook for SystemRunbook<'_> {
     }
 
     fn back_up(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String> {
-        shell.run(&self.addressed(["backup", file, self.backup_flags()?.from], node)?)
+        shell.run(&self.addressed("backup", file, node)?)
     }
 
     fn bank(&self) -> Option<BankConnector> {
@@ -169,12 +169,11 @@ impl Runbook for SystemRunbook<'_> {
     }
 
     fn feed_flags(&self, nodes: &[Machine]) -> Vec<String> {
-        let flags = self.backup_flags().expect("A system with a bank has backups.");
-        self.addresses(flags, flags.from, nodes)
+        self.endpoints(self.backup_port().expect("A system with a bank has backups."), nodes)
     }
 
     fn restore(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String> {
-        shell.run(&self.addressed(["restore", file, self.backup_flags()?.into], node)?)
+        shell.run(&self.addressed("restore", file, node)?)
     }
 }
 
@@ -188,16 +187,16 @@ impl SystemRunbook<'_> {
         }
     }
 
-    fn backup_flags(&self) -> Result<&BackupFlags, &'static str> {
-        self.profile.backup.as_ref().ok_or(NO_BACKUPS)
+    fn backup_port(&self) -> Result<BackupPort, &'static str> {
+        self.profile.backup.ok_or(NO_BACKUPS)
     }
 
-    /// Returns a flag with the addresses of nodes, and the credentials that they need.
-    fn addresses(&self, backups: &BackupFlags, flag: &str, nodes: &[Machine]) -> Vec<String> {
-        let port = if backups.uses_peer_port { Machine::peers } else { Machine::clients };
-        let addresses = Vec::from_iter(nodes.iter().map(|node| port(node).to_string()));
-        let mut flags = vec![flag.into(), addresses.join(",")];
-        if backups.uses_peer_port {
+    /// Returns `--endpoints` with the addresses of nodes, and the credentials that they need.
+    fn endpoints(&self, port: BackupPort, nodes: &[Machine]) -> Vec<String> {
+        let address = if port == BackupPort::Peers { Machine::peers } else { Machine::clients };
+        let addresses = Vec::from_iter(nodes.iter().map(|node| address(node).to_string()));
+        let mut flags = vec!["--endpoints".into(), addresses.join(",")];
+        if port == BackupPort::Peers {
             flags.extend(self.peer_flags());
         }
         if let Some(flag) = self.profile.secret_flag {
@@ -207,9 +206,8 @@ impl SystemRunbook<'_> {
     }
 
     /// Completes `backup` or `restore` with the address of a node, and with the credentials.
-    fn addressed(&self, words: [&str; 3], node: &Machine) -> Result<Vec<String>, String> {
-        let [command, file, flag] = words;
-        let flags = self.addresses(self.backup_flags()?, flag, std::slice::from_ref(node));
+    fn addressed(&self, command: &str, file: &str, node: &Machine) -> Result<Vec<String>, String> {
+        let flags = self.endpoints(self.backup_port()?, std::slice::from_ref(node));
         Ok([vec![command.into(), file.into()], flags].concat())
     }
 

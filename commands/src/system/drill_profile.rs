@@ -21,7 +21,7 @@ pub struct DrillProfile {
     /// A switch that the last release lacks, because it was its default.
     pub(super) former_default: Option<&'static str>,
     pub(super) exemptions: Vec<(Procedure, &'static str)>,
-    pub(super) backup: Option<BackupFlags>,
+    pub(super) backup: Option<BackupPort>,
     pub(super) secret_flag: Option<&'static str>,
     pub(super) services: &'static [&'static str],
     pub(super) is_stateless: bool,
@@ -30,11 +30,11 @@ pub struct DrillProfile {
     pub(super) has_costly_writes: bool,
 }
 
-/// The flags with which `backup` and `restore` name a node.
-pub(super) struct BackupFlags {
-    pub from: &'static str,
-    pub into: &'static str,
-    pub uses_peer_port: bool,
+/// The port at which `backup` and `restore` call a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum BackupPort {
+    Clients,
+    Peers,
 }
 
 /// The records of a client with `put` and `get`. Each is the key `PREFIX` and its number.
@@ -84,14 +84,14 @@ impl DrillProfile {
         DrillProfile { uncached_flags: Some(uncached_flags), ..self }
     }
 
-    /// Names the flags with which `backup` and `restore` take a client address, in every release.
-    pub fn with_backups(self, from: &'static str, into: &'static str) -> DrillProfile {
-        DrillProfile { backup: Some(BackupFlags { from, into, uses_peer_port: false }), ..self }
+    /// Says that it has `backup` and `restore`, and that their `--endpoints` are client addresses.
+    pub fn with_backups(self) -> DrillProfile {
+        DrillProfile { backup: Some(BackupPort::Clients), ..self }
     }
 
-    /// Names the flags with which `backup` and `restore` take a peer address, in every release.
-    pub fn with_peer_backups(self, from: &'static str, into: &'static str) -> DrillProfile {
-        DrillProfile { backup: Some(BackupFlags { from, into, uses_peer_port: true }), ..self }
+    /// Says that it has `backup` and `restore`, and that their `--endpoints` are peer addresses.
+    pub fn with_peer_backups(self) -> DrillProfile {
+        DrillProfile { backup: Some(BackupPort::Peers), ..self }
     }
 
     /// Names the flag of the nodes whose file an operator's commands need too.

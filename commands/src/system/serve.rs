@@ -286,7 +286,6 @@ impl<S: System> Serve<S> {
         self.flags.check()?;
         self.flags.system.check_surroundings()?;
         warnings.extend(self.flags.system.setting_warnings());
-        warnings.extend(self.flags.system.data_warning(&self.data));
         warnings.extend(self.flags.effective_hold().notice());
         warnings.extend(
             self.flags.security.warning(&self.flags.system, &self.flags.tls).map(String::from),

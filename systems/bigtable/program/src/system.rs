@@ -138,7 +138,7 @@ impl System for Bigtable {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Connection>>().standing_on(&["gfs", "locks"]);
-        Some(profile.stateless().leaving_free(GFS_RESERVE).with_backups("--from", "--into"))
+        Some(profile.stateless().leaving_free(GFS_RESERVE).with_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -279,7 +279,7 @@ impl Display for Refusal {
         f.write_str(match self {
             Refusal::OtherVolume => {
                 "the cache belongs to other servers, or they have lost their data: check \
-                 --servers, or mount with a new --cache and copy your changes there"
+                 --endpoints, or mount with a new --cache and copy your changes there"
             }
             Refusal::Forked => {
                 "the cache or the servers' data is an old copy: mount with a new --cache, and copy \

@@ -54,7 +54,7 @@ const LARGE_PIECE: usize = 256 << 10;
 #[command(next_help_heading = "Servers")]
 pub struct ServerFlags {
     /// The client addresses of some servers. With several, the client goes on when one fails
-    #[arg(id = "endpoints", long = "endpoints", visible_alias = "servers", value_name = "ADDRESSES",
+    #[arg(id = "endpoints", long = "endpoints", value_name = "ADDRESSES",
         env = "SYNOD_CODA_SERVERS", value_delimiter = ',', default_value = USUAL_SERVERS,
         value_parser = gfs_beside::address)]
     pub servers: Vec<String>,

@@ -19,7 +19,7 @@ use replica::joiner::Place;
 use tokio::net::TcpStream;
 
 use crate::client::Connection;
-use crate::disk::{Directory, RingNode, quota_warning};
+use crate::disk::{Directory, RingNode};
 use crate::flags::Dynamo;
 use crate::redis::{self, Cluster, Options, Port};
 use crate::{backup, members, modes, ring};
@@ -100,10 +100,6 @@ impl System for Dynamo {
         if self.accept_data_loss { vec![text.into()] } else { Vec::new() }
     }
 
-    fn data_warning(&self, data: &Path) -> Option<String> {
-        quota_warning(data, self.max_data_bytes)
-    }
-
     fn logins(&self) -> Option<Logins> {
         self.clients.logins()
     }
@@ -144,7 +140,7 @@ impl System for Dynamo {
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<crate::drill::Keys>().with_slots::<Self::Client>();
         let profile = profile.with_data_files(&["--data-memory-bytes=8388608"]);
-        Some(profile.with_former_default("--leaderless").with_backups("--from", "--into"))
+        Some(profile.with_former_default("--leaderless").with_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {
@@ -195,9 +191,6 @@ impl Replication for Leaderless {
         if let Some(timing) = config.timing {
             let (tick, silence) = (timing.heartbeat_interval(), timing.election_timeout().start);
             (settings.tick, settings.jitter) = (tick, silence.saturating_sub(tick) / 6);
-        }
-        if let Some(text) = quota_warning(&config.data, settings.max_bytes) {
-            tracing::warn!(event = "setting", "{text}");
         }
         let directory = Directory::new(&config.data, config.cluster, config.me);
         let node = Node::new(place.node, roster, settings, None);

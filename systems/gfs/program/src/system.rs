@@ -108,7 +108,7 @@ impl System for Gfs {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<chaos::FileRecords>().with_slots::<chaos::FileRecords>();
-        Some(profile.with_data_files(&[]).with_backups("--endpoints", "--endpoints"))
+        Some(profile.with_data_files(&[]).with_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

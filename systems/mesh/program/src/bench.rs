@@ -29,7 +29,6 @@ pub struct Bench {
     /// The HTTP APIs of the agents. Queries go to the last one, with DNS on its port plus 3
     #[arg(
         long = "endpoints",
-        visible_alias = "agents",
         value_name = "ADDRESSES",
         value_delimiter = ',',
         default_value = "127.0.0.1:8500,127.0.0.1:8510,127.0.0.1:8520"

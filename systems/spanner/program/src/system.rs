@@ -145,7 +145,7 @@ impl System for Spanner {
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<client::Session>().with_slots::<client::Session>();
         let profile = profile.with_data_files(&["--data-memory-bytes=8388608"]);
-        Some(profile.with_bank::<crate::drill::Accounts>().with_peer_backups("--from", "--into"))
+        Some(profile.with_bank::<crate::drill::Accounts>().with_peer_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -50,13 +50,7 @@ pub struct Backup {
     #[command(flatten)]
     directory: DataFlag,
     /// The peer addresses of some members. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "from",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:2182"
-    )]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', default_value = "127.0.0.1:2182")]
     endpoints: Vec<Address>,
     #[command(flatten)]
     operator: Operator,

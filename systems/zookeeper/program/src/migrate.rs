@@ -72,7 +72,7 @@ pub struct Migrate {
     logs: Option<PathBuf>,
     /// The peer addresses of some members. If one fails, the next takes over [default: those in
     /// zoo.cfg, or else 127.0.0.1:2182]
-    #[arg(long, visible_alias = "into", value_name = "ADDRESSES", value_delimiter = ',')]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     endpoints: Vec<Address>,
     /// Only read the files, and say what they have
     #[arg(long)]

@@ -119,7 +119,7 @@ impl System for ZooKeeper {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Session, '/'>>().with_slots::<Session>();
-        Some(profile.with_peer_backups("--from", "--into"))
+        Some(profile.with_peer_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -79,7 +79,7 @@ pub const SERVICES: &[Service] = &[
     },
     Service {
         unit_setup: "cp token /etc/synod-kerberos.key",
-        request: "synod-kerberos principals --endpoint $HOST:8800 --master-key-file token",
+        request: "synod-kerberos principals --endpoints $HOST:8800 --master-key-file token",
         answer: "krbtgt/",
         ..Service::named("kerberos")
     },
@@ -120,14 +120,14 @@ pub const SERVICES: &[Service] = &[
     Service {
         unit_setup: "cp token /etc/synod-coda.token
             echo FLAGS=--gfs=127.0.0.1:9870 --gfs-token-file=$PWD/token >/etc/default/synod-coda",
-        request: "synod-coda backup coda.backup --replace --servers $HOST:2432 \
+        request: "synod-coda backup coda.backup --replace --endpoints $HOST:2432 \
                   --token-file token; ls",
         answer: "coda.backup",
         ..Service::named("coda")
     },
     Service {
         unit_setup: "cp token /etc/synod-mapreduce.token",
-        request: "synod-mapreduce run --cluster $HOST:8088 --token-file token --input hello \
+        request: "synod-mapreduce run --endpoints $HOST:8088 --token-file token --input hello \
             --output output --mapper cat --reducer cat >/dev/null; cat output/part-*",
         ..Service::named("mapreduce")
     },
@@ -138,7 +138,7 @@ pub const SERVICES: &[Service] = &[
         request: "synod-percolator create hello --bigtable $HOST:8086 --token-file token >/dev/null
             token=--logins-file=token
             grep -q peer-token $DEPLOY/kubernetes-bigtable.yaml && token=--peer-token-file=token
-            synod-bigtable tablets --contact $HOST:8087 ${KUBERNETES:+$token}",
+            synod-bigtable tablets --endpoints $HOST:8087 ${KUBERNETES:+$token}",
         ..Service::named("bigtable")
     },
     Service {

@@ -33,7 +33,7 @@ pub struct Bench {
     #[command(subcommand)]
     benchmark: Benchmark,
     /// The directory in which the temporary replicas are made; its disk matters
-    #[arg(long, visible_alias = "directory", global = true)]
+    #[arg(long, global = true)]
     #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Print JSON

@@ -55,7 +55,7 @@ pub struct Restore {
     #[arg(long)]
     keep_expired: bool,
     /// The client addresses of some servers. If one fails, the next takes over
-    #[arg(long, visible_alias = "into", value_name = "ADDRESSES", value_delimiter = ',',
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',',
         default_value = USUAL_ADDRESS, value_parser = address)]
     endpoints: Vec<String>,
     #[command(flatten)]

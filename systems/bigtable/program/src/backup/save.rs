@@ -43,7 +43,7 @@ pub struct Backup {
     #[arg(long, value_name = "TABLES", value_delimiter = ',')]
     tables: Vec<String>,
     /// The client addresses of some servers. If one fails, the next takes over
-    #[arg(long, visible_alias = "from", value_name = "ADDRESSES", value_delimiter = ',',
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',',
         default_value = USUAL_ADDRESS, value_parser = address)]
     endpoints: Vec<String>,
     #[command(flatten)]

@@ -22,7 +22,7 @@ use crate::flags::Bigtable;
 #[derive(Args)]
 struct Target {
     /// The peer addresses of some servers [default: the usual one on 127.0.0.1]
-    #[arg(long, visible_alias = "contact", value_name = "ADDRESSES", value_delimiter = ',')]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     endpoints: Vec<Address>,
     #[command(flatten)]
     operator: Operator,

@@ -50,8 +50,9 @@ fn commands_present_their_certificate_and_say_why_a_connection_fails() {
     let ([trusted, cert, key], [wrong, wrong_cert, wrong_key]) = (flags(&own), flags(&other));
     let cluster = services.cluster(1, &[&trusted, &cert, &key]);
     let saved = own.path().join("saved").display().to_string();
-    let backup =
-        |from: String, flags: &[&str]| run(&[&["backup", &saved, "--from", &from], flags].concat());
+    let backup = |from: String, flags: &[&str]| {
+        run(&[&["backup", &saved, "--endpoints", &from], flags].concat())
+    };
     let refusals: [(&[&str], &str); 4] = [
         (&[], "It may need TLS"),
         (&[&trusted], "It may need a certificate"),
@@ -132,8 +133,10 @@ fn clients_need_tls_and_the_token_and_only_an_open_console_shows_rows() {
     }
     caller(Some(TOKEN)).create(&["<b>secret"]);
     caller(Some(TOKEN)).write(&values(2, 1));
-    let login =
-        [format!("--from={}", closed.endpoint(0)), format!("--trusted-ca-file={}", path("cert"))];
+    let login = [
+        format!("--endpoints={}", closed.endpoint(0)),
+        format!("--trusted-ca-file={}", path("cert")),
+    ];
     assert!(
         run(&["backup", &path("saved"), &login[0], &login[1], &token])
             .unwrap()

@@ -63,7 +63,7 @@ fn a_backup_recreates_its_tables_in_another_database() {
     let [from, into] = ["--root=/a", "--root=/b"].map(|root| services.cluster(1, &[root]));
     let (source, target) = (Caller::new(&from.endpoint(0)), Caller::new(&into.endpoint(0)));
     let (from, into) =
-        (format!("--from={}", from.endpoint(0)), format!("--into={}", into.endpoint(0)));
+        (format!("--endpoints={}", from.endpoint(0)), format!("--endpoints={}", into.endpoint(0)));
     source.create(&["row020"]);
     source.write(&values(40, 1));
     let mutations = vec![Mutation::set("f", "\0synod/transient/a", 0, "")];
@@ -78,7 +78,7 @@ fn a_backup_recreates_its_tables_in_another_database() {
     run(&["backup", &other, &from, "--tables=sample"]).unwrap();
 
     target.create(&[]);
-    testkit::check_repository_refuses(PROGRAM, &from, &into.replace("into", "from"));
+    testkit::check_repository_refuses(PROGRAM, &from, &into);
     target.write(&values(50, 2));
     assert!(run(&["restore", &one, &into]).unwrap_err().contains("--replace"));
     let whole = fs::read(&one).unwrap();
@@ -145,9 +145,11 @@ fn a_restore_that_fails_leaves_the_table_that_it_should_replace() {
     let table = staging_name(SAMPLE_TABLE, 7);
     caller.create_table(Request::CreateTable { table, schema: schema.clone(), splits: Vec::new() });
     let full = serve(FullStore(tables));
-    assert!(run(&["restore", SAMPLE, "--replace", "--into", &full]).unwrap_err().contains("full"));
+    assert!(
+        run(&["restore", SAMPLE, "--replace", "--endpoints", &full]).unwrap_err().contains("full")
+    );
     // This store cannot rename, like an earlier release.
-    let refusal = run(&["restore", SAMPLE, "--replace", "--into", &address]).unwrap_err();
+    let refusal = run(&["restore", SAMPLE, "--replace", "--endpoints", &address]).unwrap_err();
     assert!(refusal.contains("--rename"), "{refusal}");
     let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });
     assert_eq!(found, Ok(Response::Table(schema)));
@@ -196,7 +198,7 @@ fn a_backup_fails_if_a_table_with_transactions_changes_meanwhile() {
     }
     let back_up = |name: &str, tables: &str| {
         let file = folder.path().join(name).display().to_string();
-        run(&["backup", &file, "--from", &address, "--tables", tables])
+        run(&["backup", &file, "--endpoints", &address, "--tables", tables])
     };
     back_up("calm", "accounts,pages").unwrap();
     *store.writes.lock().unwrap() = Some(0);
@@ -226,10 +228,10 @@ fn a_restore_warns_of_cells_that_have_expired_since_the_backup_and_can_keep_them
     source.create_table(Request::CreateTable { table: TABLE.into(), schema, splits: Vec::new() });
     let row = RowMutation { key: "a".into(), mutations: vec![Mutation::set("f", "q", 0, "old")] };
     source.execute(Request::MutateRows { table: TABLE.into(), entries: vec![row] }).unwrap();
-    run(&["backup", &file, "--from", &past]).unwrap();
+    run(&["backup", &file, "--endpoints", &past]).unwrap();
     for (flag, rows) in [("--replace", 0), ("--keep-expired", 1)] {
         let address = serve(MemoryStore::default());
-        let restore = ["restore", &file, flag, "--into", &address];
+        let restore = ["restore", &file, flag, "--endpoints", &address];
         let output = Command::new(PROGRAM).args(restore).output();
         let notices = String::from_utf8(output.unwrap().stderr).unwrap();
         assert_eq!(notices.contains("expired since the backup: 1."), rows == 0, "{notices}");

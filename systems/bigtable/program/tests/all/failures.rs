@@ -113,7 +113,7 @@ fn a_server_joins_and_replaces_the_founder_while_a_client_writes() {
     let (mut joiner, [second, peers]) = serve(&folder.path().join("b"), &joining);
     joiner.wait_for("\"serving\"");
     wait_for("the new member", || members(&[]).ok().filter(|it| it.contains("n1001")));
-    let order = |words: &[&str]| run(&[words, &["--contact", &peers]].concat());
+    let order = |words: &[&str]| run(&[words, &["--endpoints", &peers]].concat());
     assert!(order(&["compact", "u"]).unwrap_err().contains("there is no table \"u\""));
     order(&["split", "t", r"row01\x00"]).unwrap();
     tablets(&peers, "a split", |all| all.len() == 2 && all[1]["start"] == r"row01\x00");
@@ -148,12 +148,12 @@ fn an_operator_moves_a_tablet_and_tells_tables_of_one_id_apart() {
     caller.write(&values(5, 1));
     // With one tablet, the master has no reason to move it back.
     let to = 1 - tablets(&peers, "a tablet", |_| true)[0]["server"].as_u64().unwrap();
-    let order = ["move", "t", "row001", &format!("--to=n{to}"), "--contact", &peers];
+    let order = ["move", "t", "row001", &format!("--to=n{to}"), "--endpoints", &peers];
     wait_for("the second server", || run(&order).ok());
     tablets(&peers, "a move", |all| all[0]["server"] == to);
     caller.expect(&values(5, 1));
 
-    let list = || run(&["tablets", "--contact", &peers]).unwrap();
+    let list = || run(&["tablets", "--endpoints", &peers]).unwrap();
     assert!(!list().contains(TABLE));
     let table = "projects/p/instances/other/tables/t".into();
     caller.create_table(Request::CreateTable { table, schema: <_>::default(), splits: vec![] });

@@ -92,9 +92,9 @@ fn rows_that_are_too_large_for_a_read_are_saved_as_of_one_moment_and_restored() 
     source.execute(mutate("row004", cells.collect())).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup").display().to_string();
-    assert!(run(&["backup", &file, "--from", &serve(store)]).unwrap().contains("Rows: 5."));
+    assert!(run(&["backup", &file, "--endpoints", &serve(store)]).unwrap().contains("Rows: 5."));
     let target = serve(FullStore::default());
-    run(&["restore", &file, "--into", &target]).unwrap();
+    run(&["restore", &file, "--endpoints", &target]).unwrap();
     let restored = Caller::new(&target).rows(TABLE);
     assert_eq!(restored[1].cells.len(), 28);
     assert_eq!(restored, source.rows(TABLE));

@@ -31,7 +31,7 @@ fn a_lost_or_older_root_is_refused_and_the_rows_are_recovered_from_gfs() {
     let (server, caller, peers) = start(&data, &services.flags());
     caller.create(&["row003"]);
     caller.write(&values(6, 1));
-    run(&["compact", "t", "--contact", &peers]).unwrap();
+    run(&["compact", "t", "--endpoints", &peers]).unwrap();
     tablets(&peers, "SSTables", |all| all.iter().all(|it| it["files"] == 1));
     services.stop(server);
     let older = services.durable_keys();

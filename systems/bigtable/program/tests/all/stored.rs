@@ -63,7 +63,7 @@ fn record() -> Sample {
     let (caller, peers) = (Caller::new(&cluster.endpoint(0)), cluster.peer_endpoint(0));
     caller.create(&["row003"]);
     caller.write(&values(6, 1));
-    run(&["compact", "t", "--contact", &peers]).unwrap();
+    run(&["compact", "t", "--endpoints", &peers]).unwrap();
     tablets(&peers, "SSTables", |all| all.iter().all(|it| it["files"] == 1));
     caller.write(&values(2, 2));
     create_sample(&caller);

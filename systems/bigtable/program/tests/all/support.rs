@@ -137,7 +137,7 @@ pub fn tablets(peers: &str, what: &str, holds: impl Fn(&[Value]) -> bool) -> Vec
     wait_for(what, || {
         // The master learns of changes at this interval, and each look costs a process.
         std::thread::park_timeout(Duration::from_millis(100));
-        let text = run(&["tablets", "t", "--json", "--contact", peers]).ok()?;
+        let text = run(&["tablets", "t", "--json", "--endpoints", peers]).ok()?;
         let all = serde_json::from_str::<Value>(&text).unwrap()["tablets"].as_array()?.clone();
         // With --tiny, a slow machine is always compacting some tablet.
         let is_served = |it: &Value| it["state"] != "unassigned" && it["state"] != "loading";

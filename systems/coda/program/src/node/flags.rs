@@ -36,7 +36,7 @@ pub struct Coda {
 #[derive(clap::Args)]
 pub struct ContentFlags {
     /// The directory in GFS for the contents of files [default: /coda]
-    #[arg(long, visible_alias = "gfs-directory", value_name = "PATH")]
+    #[arg(long, value_name = "PATH")]
     gfs_folder: Option<String>,
     #[command(flatten)]
     pub gfs: GfsFlags,

@@ -85,7 +85,7 @@ impl System for Coda {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Self::Client>>().standing_on(&["gfs"]);
-        Some(profile.with_backups("--servers", "--servers").with_secret("--token-file"))
+        Some(profile.with_backups().with_secret("--token-file"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -60,7 +60,7 @@ fn a_client_of_a_server_of_format_7_uploads_its_small_files() {
             thread::spawn(move || serve_format_7(&login, socket?, &server));
         }
     });
-    let _mounts = [site.mount("a", &["--servers", &address]), site.mount("b", &[])];
+    let _mounts = [site.mount("a", &["--endpoints", &address]), site.mount("b", &[])];
     assert!(!attaches(&site, "a", "b"));
     assert!(attaches(&site, "b", "a"));
 }

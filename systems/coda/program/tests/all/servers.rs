@@ -60,7 +60,11 @@ fn a_trace_follows_an_upload_towards_gfs() {
 fn a_repository_refuses_another_cluster() {
     let sites = [(); 2].map(|()| Site::new(1));
     let [own, other] = sites.each_ref().map(|it| {
-        format!("--servers {} --token-file {}", it.servers.endpoint(0), it.path("token").display())
+        format!(
+            "--endpoints {} --token-file {}",
+            it.servers.endpoint(0),
+            it.path("token").display()
+        )
     });
     testkit::check_repository_refuses(PROGRAM, &own, &other);
 }

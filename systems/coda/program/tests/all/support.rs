@@ -101,8 +101,8 @@ impl Site {
     fn mount_arguments(&self, name: &str, flags: &[&str]) -> Vec<String> {
         let mut own =
             vec!["mount".into(), self.path(name).display().to_string(), "--with-parent".into()];
-        if !flags.contains(&"--servers") {
-            own.push(format!("--servers={}", self.endpoints()));
+        if !flags.contains(&"--endpoints") {
+            own.push(format!("--endpoints={}", self.endpoints()));
         }
         if !flags.contains(&"--token-file") {
             own.push(format!("--token-file={}", self.path("token").display()));

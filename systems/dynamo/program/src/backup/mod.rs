@@ -45,7 +45,6 @@ leader, each key has its value of some moment during the backup.
   synod backup monday.backup
   synod-dynamo restore monday.backup --endpoints 10.0.0.1:6379
   synod-dynamo backup dump.rdb --format rdb")]
-#[command(mut_arg("endpoints", |it| it.visible_alias("from")))]
 pub struct Backup {
     #[command(flatten)]
     flags: BackupFlags,
@@ -64,7 +63,6 @@ pub struct Backup {
 The file may come from either mode, or be an RDB file of Redis. The whole file is checked first.
 The cluster must have no keys, unless you add --replace. That also retries a restore that was
 interrupted. With --repository, the cluster must always be empty.")]
-#[command(mut_arg("endpoints", |it| it.visible_alias("into")))]
 pub struct Restore {
     #[command(flatten)]
     flags: RestoreFlags,

@@ -60,7 +60,7 @@ fn the_sample_of_format_1_is_served_and_its_backup_restores() {
     testkit::back_up_directory(crate::PROGRAM, &kept("tests/samples/v1"), &salvaged, "");
     for file in [backup, salvaged, kept("tests/samples/v1.backup")] {
         let (new, cut) = (cluster(1, &[]), folder.path().join("cut"));
-        let (into, bytes) = (format!("--into={}", new.endpoint(0)), fs::read(&file).unwrap());
+        let (into, bytes) = (format!("--endpoints={}", new.endpoint(0)), fs::read(&file).unwrap());
         fs::write(&cut, &bytes[..bytes.len() - 1]).unwrap();
         assert!(
             run(&["restore", cut.to_str().unwrap(), &into]).1.contains("incomplete or damaged")
@@ -201,7 +201,7 @@ fn the_backup_of_a_directory_has_the_amendments_of_its_rows() {
     let file = folder.path().join("salvaged");
     testkit::back_up_directory(crate::PROGRAM, &kept("tests/samples/v11"), &file, "");
     let new = cluster(1, &[]);
-    let into = format!("--into={}", new.endpoint(0));
+    let into = format!("--endpoints={}", new.endpoint(0));
     assert_eq!(run(&["restore", file.to_str().unwrap(), &into]).0, 0);
     Connection::new(&new, 0).expect(AMENDED_REPLIES);
 }
@@ -220,7 +220,7 @@ fn the_backup_of_a_directory_has_the_values_of_its_tallies() {
     let file = folder.path().join("salvaged");
     testkit::back_up_directory(crate::PROGRAM, &kept("tests/samples/v5"), &file, "");
     let new = cluster(1, &[]);
-    let into = format!("--into={}", new.endpoint(0));
+    let into = format!("--endpoints={}", new.endpoint(0));
     assert_eq!(run(&["restore", file.to_str().unwrap(), &into]).0, 0);
     Connection::new(&new, 0).expect(&[("get counter", "53"), ("hget hash field", "2")]);
 }
@@ -237,20 +237,6 @@ fn the_stories_replay_and_the_milk_returns_only_to_the_mutant() {
 #[test]
 fn the_kept_backups_are_verified_without_a_cluster() {
     testkit::check_kept_backups(crate::PROGRAM, &["v1.backup", "v2.backup"], ("keys", 7));
-}
-
-#[test]
-fn the_first_start_warns_of_a_limit_that_was_chosen_for_release_3() {
-    let copy = copy_of("tests/samples/v1");
-    let port = testkit::free_ports(1);
-    let listen = format!("--listen=127.0.0.1:{port}/127.0.0.1:{}", port + 1);
-    let data = format!("--data={}", copy.path().display());
-    let arguments = ["serve", "--with-parent", &listen, &data, "--max-data-bytes=1000000000"];
-    let mut check = std::process::Command::new(crate::PROGRAM);
-    let checked = check.args(["config", "check", "--"]).args(&arguments[2..]).output().unwrap();
-    let printed = String::from_utf8([checked.stdout, checked.stderr].concat()).unwrap();
-    assert!(printed.contains("release 3"), "{printed}");
-    testkit::Running::spawn(crate::PROGRAM, &arguments.map(String::from)).wait_for("release 3");
 }
 
 #[test]

@@ -33,7 +33,7 @@ const NOT_ONE_INSTANT: &str = "the node runs an earlier release, so the file may
 #[command(next_help_heading = "The node, and an administrator's credential")]
 pub struct Access {
     /// The client addresses of some nodes. The first that can be reached is called
-    #[arg(long, visible_alias = "endpoint", value_name = "ADDRESSES", value_delimiter = ',',
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',',
         default_value = "127.0.0.1:8800", value_parser = address)]
     endpoints: Vec<Address>,
     #[command(flatten)]

@@ -103,7 +103,7 @@ impl System for Kerberos {
 
     fn drill() -> Option<DrillProfile> {
         let profile = DrillProfile::new::<KeyRecords<Self::Client>>();
-        Some(profile.with_backups("--endpoint", "--endpoint").with_secret("--master-key-file"))
+        Some(profile.with_backups().with_secret("--master-key-file"))
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

@@ -97,7 +97,7 @@ fn a_command_survives_the_end_of_its_connection() {
     fs::copy(site.0.data().join("master.key"), site.folder().join("key")).unwrap();
     for (name, loses_response) in [("alice", false), ("bob", true)] {
         let relay = TcpListener::bind("127.0.0.1:0").unwrap();
-        let flags = format!("--master-key-file key --endpoint {}", relay.local_addr().unwrap());
+        let flags = format!("--master-key-file key --endpoints {}", relay.local_addr().unwrap());
         let mut node = TcpStream::connect(site.0.endpoint(0)).unwrap();
         thread::spawn(move || {
             let mut forward = |client: &mut TcpStream| {
@@ -132,7 +132,7 @@ fn a_backup_and_a_dump_are_one_instant() {
     let run_and_add = |line: &str, name: &str| {
         let relay = TcpListener::bind("127.0.0.1:0").unwrap();
         let line =
-            format!("{line} --master-key-file key --endpoint {}", relay.local_addr().unwrap());
+            format!("{line} --master-key-file key --endpoints {}", relay.local_addr().unwrap());
         let folder = site.folder();
         let command = thread::spawn(move || run(&folder, &line));
         let mut node = TcpStream::connect(site.0.endpoint(0)).unwrap();

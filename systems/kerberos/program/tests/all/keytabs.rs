@@ -18,7 +18,7 @@ fn concurrent_exports_keep_every_key() {
     }
     thread::scope(|scope| {
         for name in names.iter().chain(&names) {
-            let line = format!("keytab {name} keys --endpoint {}", site.0.endpoint(0));
+            let line = format!("keytab {name} keys --endpoints {}", site.0.endpoint(0));
             let folder = site.folder();
             scope.spawn(move || wait_for(&line, || run(&folder, &line).ok()));
         }

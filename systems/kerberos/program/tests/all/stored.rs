@@ -134,7 +134,7 @@ fn a_repository_refuses_another_cluster() {
     let sites = [(); 2].map(|()| start("v1", |name| name == "master.key"));
     let [own, other] = sites.each_ref().map(|site| {
         site.run(0, "principals").unwrap();
-        format!("--endpoint {} --master-key-file tests/samples/v1/master.key", site.0.endpoint(0))
+        format!("--endpoints {} --master-key-file tests/samples/v1/master.key", site.0.endpoint(0))
     });
     testkit::check_repository_refuses(PROGRAM, &own, &other);
 }

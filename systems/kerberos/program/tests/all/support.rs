@@ -62,7 +62,7 @@ impl Site {
 
     /// Runs a command of an administrator, again if an election has failed it.
     pub fn run(&self, node: u16, line: &str) -> Result<String, String> {
-        let line = format!("{line} --endpoint {}", self.0.endpoint(node));
+        let line = format!("{line} --endpoints {}", self.0.endpoint(node));
         let is_final = |result: &Result<_, String>| {
             !result.as_ref().is_err_and(|why| why.contains("another node"))
         };

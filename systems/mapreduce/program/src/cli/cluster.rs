@@ -18,7 +18,7 @@ const USUAL_NODES: [&str; 3] = ["127.0.0.1:8088", "127.0.0.1:8098", "127.0.0.1:8
 #[command(next_help_heading = "Cluster")]
 pub struct ClusterFlags {
     /// The client addresses of some nodes. With several, the command goes on when one fails
-    #[arg(long = "endpoints", visible_alias = "cluster", value_name = "ADDRESSES",
+    #[arg(long = "endpoints", value_name = "ADDRESSES",
         env = "SYNOD_MAPREDUCE_CLUSTER", value_delimiter = ',', value_parser = address)]
     pub cluster: Vec<String>,
     /// The file with the cluster's token

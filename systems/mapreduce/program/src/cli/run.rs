@@ -59,7 +59,7 @@ pub struct Job {
     #[arg(long)]
     verbose: bool,
     /// Print the number of the job on a cluster, and do not wait for it
-    #[arg(long, visible_alias = "background")]
+    #[arg(long)]
     detach: bool,
 }
 

@@ -54,7 +54,7 @@ impl Site {
 
     pub fn command(&self, words: &str) -> Command {
         let nodes = Vec::from_iter(self.cluster.nodes().map(|it| self.cluster.endpoint(it)));
-        self.folder.command(&format!("{words}|--token-file|token|--cluster|{}", nodes.join(",")))
+        self.folder.command(&format!("{words}|--token-file|token|--endpoints|{}", nodes.join(",")))
     }
 
     /// Returns the command of a job from `in` to `out`.

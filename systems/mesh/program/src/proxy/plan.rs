@@ -139,7 +139,6 @@ impl Plan {
         if tls.is_none() && !address.ip().is_loopback() {
             self.warnings.push(format!("anyone who reaches {address} can call {service}"));
         }
-        self.warnings.extend(describe_endless_waits(config, &settings));
         let to = config.to.as_ref().map_or("its healthy instances".into(), |to| to.join(", "));
         let mode = if tls.is_some() || settings.tls.is_some() { ", with mutual TLS" } else { "" };
         self.summary.push(format!("{address} leads to {service} at {to}{mode}"));
@@ -152,27 +151,6 @@ impl Plan {
         listener.routes.push(RoutePlan { settings, instances });
         Ok(())
     }
-}
-
-/// Names the waits that a route does not limit, although earlier releases did by default.
-fn describe_endless_waits(config: &RouteConfig, settings: &Settings) -> Option<String> {
-    let service = &settings.service;
-    if settings.protocol == Protocol::Tcp {
-        return config.idle_timeout.is_none().then(|| {
-            format!(
-                "a quiet connection to {service} stays open for ever: set `idle_timeout` to a \
-                 time such as 1h, or to none"
-            )
-        });
-    }
-    if settings.direction != Direction::Outbound || config.timeout.is_some() {
-        return None;
-    }
-    let unless = if config.to.is_some() { "" } else { ", unless a check fails" };
-    Some(format!(
-        "a call to a frozen instance of {service} waits until its client leaves{unless}: set \
-         `timeout` to a time such as 15s, or to none. `idle_timeout` limits quiet streams"
-    ))
 }
 
 /// Returns whether the host of a request can choose between two routes.

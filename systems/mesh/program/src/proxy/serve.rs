@@ -58,7 +58,7 @@ pub struct Serve {
     #[command(flatten)]
     route: RouteConfig,
     /// The HTTP addresses of agents
-    #[arg(long, alias = "agent", value_name = "ADDRESSES", value_delimiter = ',')]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     agents: Vec<String>,
     /// Reach the agents with TLS, and trust the CAs in this file
     #[arg(long, value_name = "FILE")]

@@ -78,10 +78,6 @@ fn a_file_is_obeyed_or_refused_with_the_reason() {
         assert!(result.0 == code && result.1.contains(text), "{new}: {result:?}");
     }
     assert_eq!(run(folder.path(), "proxy --config a.toml --retries 1").0, 2);
-    for (flag, warns) in [("", true), (" --timeout none", false), (" --protocol tcp", false)] {
-        let words = format!("proxy --check --listen 127.0.0.1:1 --to 127.0.0.1:2{flag}");
-        assert_eq!(run(folder.path(), &words).1.contains("set `timeout`"), warns, "{flag}");
-    }
 }
 
 #[test]

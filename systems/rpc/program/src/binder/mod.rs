@@ -77,7 +77,7 @@ impl System for Flags {
     }
 
     fn drill() -> Option<DrillProfile> {
-        Some(DrillProfile::new::<SetRecords<Self::Client>>().with_backups("--binder", "--binder"))
+        Some(DrillProfile::new::<SetRecords<Self::Client>>().with_backups())
     }
 
     fn hints(&self, node: SocketAddr) -> Vec<String> {

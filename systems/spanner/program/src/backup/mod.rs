@@ -62,13 +62,7 @@ pub struct Backup {
     #[command(flatten)]
     directory: DataFlag,
     /// The peer addresses of some members. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "from",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:5433"
-    )]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', default_value = "127.0.0.1:5433")]
     endpoints: Vec<Address>,
     #[command(flatten)]
     operator: Operator,
@@ -83,13 +77,7 @@ pub struct Restore {
     #[command(flatten)]
     part: ImportFlags,
     /// The peer addresses of some members. If one fails, the next takes over
-    #[arg(
-        long,
-        visible_alias = "into",
-        value_name = "ADDRESSES",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:5433"
-    )]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', default_value = "127.0.0.1:5433")]
     endpoints: Vec<Address>,
     #[command(flatten)]
     operator: Operator,

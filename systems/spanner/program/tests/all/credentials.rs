@@ -23,7 +23,7 @@ fn backups_changes_of_members_and_the_console_need_a_credential() {
 
     expect_output(&["members", &node], true, "n0");
     for (command, succeeds, outcome) in [
-        (["backup", &saved, "--from", &node], true, "keys"),
+        (["backup", &saved, "--endpoints", &node], true, "keys"),
         (["members", &node, "--remove", "n7"], false, "member not found"),
     ] {
         let with = |file| [&command[..], &["--logins-file", file]].concat();
@@ -31,7 +31,7 @@ fn backups_changes_of_members_and_the_console_need_a_credential() {
         expect_output(&with(&password), false, "needs a credential");
         expect_output(&with(&users), succeeds, outcome);
     }
-    let (has_succeeded, text) = run(&["restore", &saved, "--into", &node], "");
+    let (has_succeeded, text) = run(&["restore", &saved, "--endpoints", &node], "");
     assert!(!has_succeeded && text.contains("needs a credential"), "{text}");
     assert!(!text.contains("not its client port"), "{text}");
 
@@ -83,12 +83,12 @@ fn the_password_of_postgres_protects_the_peer_port_of_every_node() {
         assert!(text.contains(expected), "{line}: {text}");
     };
     Client::new(&cluster.endpoint(1)).rows("CREATE TABLE t (id int)");
-    expect(NOBODY, "backup open --from", "keys");
+    expect(NOBODY, "backup open --endpoints", "keys");
     expect(NOBODY, "members --remove n7", "member not found");
     Client::new(&cluster.endpoint(0)).rows("ALTER ROLE postgres PASSWORD 'own'");
-    for line in ["backup closed --from", "restore open --into", "members --remove n7"] {
+    for line in ["backup closed --endpoints", "restore open --endpoints", "members --remove n7"] {
         expect(NOBODY, line, "needs a credential");
     }
     expect(NOBODY, "members", "n0");
-    expect(0, "backup own --from", "keys");
+    expect(0, "backup own --endpoints", "keys");
 }

@@ -83,7 +83,11 @@ fn the_directory_of_one_dead_node_gives_a_whole_backup() {
     let data = format!("--data={}", old.node_data(0).display());
     expect_output(&["backup", &backup, &data], true, "keys");
     let new = cluster(1, SMALL);
-    expect_output(&["restore", &backup, "--into", &new.peer_endpoint(0)], true, "The cluster has");
+    expect_output(
+        &["restore", &backup, "--endpoints", &new.peer_endpoint(0)],
+        true,
+        "The cluster has",
+    );
     assert_eq!(Client::new(&new.endpoint(0)).rows(SUMMARY), "3000|3072000|30");
 }
 

@@ -28,7 +28,7 @@ fn a_restore_needs_room() {
     let mut cluster = cluster(1, &[]);
     let make_room = cluster.restart_on_full_disk(0);
     let node = cluster.peer_endpoint(0);
-    let restore = ["restore", sample, "--into", &node];
+    let restore = ["restore", sample, "--endpoints", &node];
     expect_output(&restore, false, "disk");
     make_room();
     wait_for("room", || run(&restore, "").0.then_some(()));

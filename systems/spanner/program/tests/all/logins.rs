@@ -203,7 +203,7 @@ fn a_removed_ca_ends_the_connections_of_its_clients() {
 fn a_backup_of_an_earlier_release_admits_no_user_without_a_role() {
     let cluster = cluster(1, &[]);
     let (file, into) = (format!("{SAMPLES}/catalog-3.backup"), cluster.peer_endpoint(0));
-    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    expect_output(&["restore", &file, "--endpoints", &into], true, "The cluster has");
     assert_eq!(begin(&cluster, "app").1.responses(), "E:28000 closed");
     assert_eq!(begin(&cluster, "clerk").1.responses(), "Z:I");
 }

@@ -112,7 +112,7 @@ fn a_backup_has_one_timestamp_and_restores_only_whole_and_into_a_new_cluster() {
     );
     client.rows("CREATE TABLE u (v int); INSERT INTO u VALUES (0)");
     client.rows("ALTER TABLE t SPLIT AT VALUES (2), (4), (6)");
-    let (name, from) = (path.to_str().unwrap(), format!("--from={}", old.peer_endpoint(0)));
+    let (name, from) = (path.to_str().unwrap(), format!("--endpoints={}", old.peer_endpoint(0)));
     std::thread::scope(|scope| {
         let backup = scope.spawn(|| expect_output(&["backup", name, &from], true, "keys, as of 2"));
         while !backup.is_finished() {
@@ -121,7 +121,7 @@ fn a_backup_has_one_timestamp_and_restores_only_whole_and_into_a_new_cluster() {
     });
     expect_output(&["backup", name, &from], false, "exists already");
 
-    let (into, whole) = (format!("--into={}", new.peer_endpoint(0)), fs::read(&path).unwrap());
+    let (into, whole) = (format!("--endpoints={}", new.peer_endpoint(0)), fs::read(&path).unwrap());
     let mut flipped = whole.clone();
     flipped[400_000] ^= 1;
     for damaged in [&flipped[..], &whole[..whole.len() - 8]] {
@@ -155,8 +155,12 @@ fn a_restore_has_the_large_values_and_the_defaults_that_rows_lack() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("backup");
     let name = path.to_str().unwrap();
-    expect_output(&["backup", name, "--from", &old.peer_endpoint(0)], true, "keys, as of 2");
-    expect_output(&["restore", name, "--into", &new.peer_endpoint(0)], true, "The cluster has");
+    expect_output(&["backup", name, "--endpoints", &old.peer_endpoint(0)], true, "keys, as of 2");
+    expect_output(
+        &["restore", name, "--endpoints", &new.peer_endpoint(0)],
+        true,
+        "The cluster has",
+    );
     let mut restored = Client::new(&new.endpoint(0));
     assert_eq!(restored.rows(missing), "state tags");
     restored.rows("INSERT INTO t VALUES (4); UPDATE t SET tags = '[2]' WHERE id = 2");

@@ -55,7 +55,7 @@ fn serve_copy(sample: &str) {
 fn the_backup_of_format_1_is_restored() {
     let cluster = cluster(1, &[]);
     let (file, into) = (format!("{SAMPLES}/v1.backup"), cluster.peer_endpoint(0));
-    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    expect_output(&["restore", &file, "--endpoints", &into], true, "The cluster has");
     check(Client::new(&cluster.endpoint(0)));
 }
 
@@ -65,7 +65,7 @@ fn a_view_whose_literals_were_not_fixed_gives_one_answer_or_none() {
     let cluster = cluster(1, &[]);
     let file = format!("{SAMPLES}/v1-views.backup");
     expect_output(
-        &["restore", &file, "--into", &cluster.peer_endpoint(0)],
+        &["restore", &file, "--endpoints", &cluster.peer_endpoint(0)],
         true,
         "The cluster has",
     );
@@ -86,7 +86,7 @@ fn a_view_whose_literals_were_not_fixed_gives_one_answer_or_none() {
 fn the_catalog_of_format_3_is_restored() {
     let cluster = cluster(1, &[]);
     let (file, into) = (format!("{SAMPLES}/catalog-3.backup"), cluster.peer_endpoint(0));
-    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    expect_output(&["restore", &file, "--endpoints", &into], true, "The cluster has");
     let mut client = Client::new(&cluster.endpoint(0));
     let insert = "INSERT INTO shop.items (size) VALUES ('small') RETURNING id > 1, doubled";
     assert_eq!(client.rows(insert), "t|10");
@@ -114,7 +114,7 @@ fn the_catalog_of_format_3_is_restored() {
 fn the_rows_of_format_3_and_their_definitions_are_restored() {
     let cluster = cluster(1, &[]);
     let (file, into) = (format!("{SAMPLES}/row-3.backup"), cluster.peer_endpoint(0));
-    expect_output(&["restore", &file, "--into", &into], true, "The cluster has");
+    expect_output(&["restore", &file, "--endpoints", &into], true, "The cluster has");
     let mut client = Client::new(&cluster.endpoint(0));
     let found = "SELECT tableoid::regclass, * FROM guests WHERE floor = 1 AND name = 'ADA'";
     assert_eq!(client.rows(found), "low|1|Ada|{X}|101|[1,5)|2");

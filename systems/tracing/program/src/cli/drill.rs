@@ -72,11 +72,11 @@ impl Runbook for CollectorRunbook {
     }
 
     fn back_up(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String> {
-        shell.run(&["backup", file, &format!("--endpoint={}", node.clients())])
+        shell.run(&["backup", file, &format!("--endpoints={}", node.clients())])
     }
 
     fn restore(&self, shell: &Shell, node: &Machine, file: &str) -> Result<(), String> {
-        shell.run(&["restore", file, &format!("--endpoint={}", node.clients())])
+        shell.run(&["restore", file, &format!("--endpoints={}", node.clients())])
     }
 }
 

@@ -23,7 +23,6 @@ pub struct Endpoint {
     /// The addresses or URLs of some collectors. The first that can be reached is called
     #[arg(
         long,
-        visible_alias = "endpoint",
         value_delimiter = ',',
         env = "SYNOD_TRACING_ENDPOINT",
         default_value = "127.0.0.1:4318",

@@ -65,7 +65,7 @@ impl Server {
 
     /// Runs a command against this collector.
     pub fn run(&self, words: &str) -> (bool, String) {
-        run(&format!("{words} --endpoint=127.0.0.1:{}", self.port))
+        run(&format!("{words} --endpoints=127.0.0.1:{}", self.port))
     }
 }
 

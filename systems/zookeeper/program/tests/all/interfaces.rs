@@ -130,8 +130,8 @@ fn a_standalone_server_that_has_grown_finds_a_member_at_its_new_address() {
 fn another_machine_restores_into_a_standalone_server_only_while_it_has_no_session() {
     // `hello` opens a session, which leaves the tree empty.
     let script = r#"
-        "$0" backup unused --from=198.51.100.1:2888 >>2.log 2>&1
-        far "$0" migrate unused --last-zxid=0 --into=198.51.100.1:2888 >>2.log 2>&1
+        "$0" backup unused --endpoints=198.51.100.1:2888 >>2.log 2>&1
+        far "$0" migrate unused --last-zxid=0 --endpoints=198.51.100.1:2888 >>2.log 2>&1
         hello='\0\0\0\54\0\0\0\0\0\0\0\0\0\0\0\0\0\0\234\100\0\0\0\0\0\0\0\0\0\0\0\20%016d'
         close='\0\0\0\10\0\0\0\1\377\377\377\365'
         client='exec 3<>/dev/tcp/198.51.100.1/2181; printf "$0" 0 >&3
@@ -140,11 +140,11 @@ fn another_machine_restores_into_a_standalone_server_only_while_it_has_no_sessio
         mkfifo done
         until bash -c "$client" "$hello" "$close"; do sleep 0.1; done &
         until test -e connected; do sleep 0.1; done
-        far "$0" restore unused --into=198.51.100.1:2888 >>2.log 2>&1 || true
+        far "$0" restore unused --endpoints=198.51.100.1:2888 >>2.log 2>&1 || true
         grep 'with sessions' 2.log
         echo >done
         until test -s closed; do sleep 0.1; done
-        far "$0" restore unused --into=198.51.100.1:2888 >>2.log 2>&1
+        far "$0" restore unused --endpoints=198.51.100.1:2888 >>2.log 2>&1
     "#;
     run_beside_standalone_server(script);
 }

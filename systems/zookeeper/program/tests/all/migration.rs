@@ -106,7 +106,7 @@ fn an_imported_address_with_leading_zeros_is_decimal() {
     fs::write(files.path().join(SECOND), "").unwrap();
 
     let cluster = cluster(1, &["--await-import"]);
-    let into = format!("--into={}", cluster.peer_endpoint(0));
+    let into = format!("--endpoints={}", cluster.peer_endpoint(0));
     let command = ["migrate", files.path().to_str().unwrap(), &into, "--last-zxid=0x100000004"];
     let (code, text) = run(&command[..3]);
     assert!(code == 2 && text.contains("as --last-zxid"), "{text}");

@@ -145,8 +145,8 @@ fn a_backup_restores_into_a_new_cluster_and_a_damaged_one_does_not() {
     let (mut client, backup) = (Client::new(&old.endpoint(0)), folder.path().join("monday"));
     let large = Vec::from_iter((0..700_000).map(|index| (index % 251) as u8));
     let paths = [&large[..], b"", b"small"].map(|data| client.create("/job-", data, 2).unwrap());
-    let (name, into) = (backup.to_str().unwrap(), format!("--into={}", new.peer_endpoint(0)));
-    let (code, text) = run(&["backup", name, "--from", &old.peer_endpoint(0)]);
+    let (name, into) = (backup.to_str().unwrap(), format!("--endpoints={}", new.peer_endpoint(0)));
+    let (code, text) = run(&["backup", name, "--endpoints", &old.peer_endpoint(0)]);
     assert!(code == 0 && text.contains("has 7 znodes"), "{text}");
 
     assert!(Client::attempt(&new.endpoint(0), &client.handshake, false).is_none());

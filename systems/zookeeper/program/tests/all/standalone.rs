@@ -222,7 +222,7 @@ fn its_peer_port_refuses_another_user() {
     let machine = Machine::new();
     let (node, _client) = machine.start(&[]);
     let peers = format!("127.0.0.1:{}", machine.port + 1);
-    machine.run(&mut Command::new(PROGRAM), &format!("backup own --from={peers}")).unwrap();
+    machine.run(&mut Command::new(PROGRAM), &format!("backup own --endpoints={peers}")).unwrap();
     if !cfg!(target_os = "linux") || !rustix::process::geteuid().is_root() {
         return eprintln!("SKIPPED: becoming another user needs root on Linux");
     }
@@ -235,7 +235,7 @@ fn its_peer_port_refuses_another_user() {
         machine.run(command.uid(NOBODY).gid(NOBODY), &format!("{line} {peers}"))
     };
     assert!(as_nobody("members").unwrap().contains(&peers));
-    for line in ["backup copy --from", "restore own --into", "members --remove n0"] {
+    for line in ["backup copy --endpoints", "restore own --endpoints", "members --remove n0"] {
         let text = as_nobody(line).unwrap_err();
         assert!(text.contains("own user and root"), "{line}: {text}");
     }
@@ -244,12 +244,12 @@ fn its_peer_port_refuses_another_user() {
     fs::write(machine.path("myid"), "1").unwrap();
     machine.configure(&format!("dataDir=~\n{ensemble}"));
     let (node, _client) = machine.start(&["--peer-bind=0.0.0.0"]);
-    assert!(as_nobody("backup copy --from").unwrap_err().contains("own user and root"));
-    machine.run(&mut Command::new(PROGRAM), &format!("backup second --from={peers}")).unwrap();
+    assert!(as_nobody("backup copy --endpoints").unwrap_err().contains("own user and root"));
+    machine.run(&mut Command::new(PROGRAM), &format!("backup second --endpoints={peers}")).unwrap();
     node.stop();
     machine.configure("");
     let _running = machine.start(&["--open-peer-port"]);
-    as_nobody("backup copy --from").unwrap();
+    as_nobody("backup copy --endpoints").unwrap();
 }
 
 #[test]

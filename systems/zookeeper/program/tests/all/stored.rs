@@ -79,7 +79,7 @@ fn assert_has_the_sample(client: &mut Client, skipped: i32) {
 fn the_kept_backup_is_restored() {
     let cluster = cluster(1, &["--await-import"]);
     let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/v1.backup");
-    let (code, text) = run(&["restore", backup, "--into", &cluster.peer_endpoint(0)]);
+    let (code, text) = run(&["restore", backup, "--endpoints", &cluster.peer_endpoint(0)]);
     assert_eq!(code, 0, "{text}");
     let mut client = Client::new(&cluster.endpoint(0));
     assert_has_the_sample(&mut client, 1 << 24);

@@ -74,7 +74,7 @@ fn measure(round: &Round, contender: &Contender, samples: &mut Samples) -> Resul
     if round.size.includes("backup") {
         let directory = tempfile::tempdir()?;
         let began = Instant::now();
-        let words = format!("backup --from 127.0.0.1:{port}");
+        let words = format!("backup --endpoints 127.0.0.1:{port}");
         command(&contender.program, &words).arg(directory.path().join("backup")).read()?;
         samples.add(name, "backup", "seconds", began.elapsed().as_secs_f64());
         samples.add(name, "backup", "peak MiB of a node", cluster.take_peak_mib()?);

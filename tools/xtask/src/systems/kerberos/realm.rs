@@ -69,7 +69,7 @@ impl Realm {
         let ports = Vec::from_iter((0..nodes).map(|node| port + 10 * node));
         let mut realm = Realm { server: up.start()?, ports, program, folder };
         for port in realm.ports.clone() {
-            let mut list = command(&realm.program, &format!("list --endpoint 127.0.0.1:{port}"));
+            let mut list = command(&realm.program, &format!("list --endpoints 127.0.0.1:{port}"));
             realm.server.wait_for(START_TIMEOUT, || list.read())?;
         }
         realm.administer(&format!("add {SERVICE}"))?;
@@ -113,7 +113,7 @@ impl Realm {
 
     /// Runs a command of Synod's administrators.
     pub fn administer(&self, words: &str) -> Result<String> {
-        let words = format!("{words} --endpoint 127.0.0.1:{}", self.ports[0]);
+        let words = format!("{words} --endpoints 127.0.0.1:{}", self.ports[0]);
         self.confined(&self.program, &words).read()
     }
 

@@ -245,7 +245,7 @@ impl Comparison {
         let files =
             |words: String| in_folder(&gfs, format!("{words} --endpoints 127.0.0.1:{}", port + 5));
         let client =
-            |words: &str| in_folder(program, format!("{words} --cluster 127.0.0.1:{port}"));
+            |words: &str| in_folder(program, format!("{words} --endpoints 127.0.0.1:{port}"));
         let mut up =
             in_folder(program, format!("up --base-port {port}")).stdout(Stdio::null()).start()?;
         up.wait_for(Duration::from_secs(60), || client("jobs").read())?;

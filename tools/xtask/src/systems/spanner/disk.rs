@@ -58,7 +58,7 @@ fn measure_synod(round: &Round, contender: &Contender, samples: &mut Samples) ->
     if round.size.includes("backup") {
         let directory = tempfile::tempdir()?;
         let began = Instant::now();
-        let words = format!("backup --from 127.0.0.1:{}", port + 1);
+        let words = format!("backup --endpoints 127.0.0.1:{}", port + 1);
         command(&contender.program, &words).arg(directory.path().join("backup")).read()?;
         samples.add(name, "backup", "seconds", began.elapsed().as_secs_f64());
         samples.add(name, "backup", "peak MiB of a node", cluster.take_peak_mib()?);

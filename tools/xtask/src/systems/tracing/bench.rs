@@ -121,7 +121,7 @@ fn growth(round: &Round, samples: &mut Samples) -> Result<()> {
 }
 
 fn load(generator: &Path, port: u16, flags: &str) -> std::process::Command {
-    command(generator, &format!("bench --endpoint=127.0.0.1:{port} {flags}"))
+    command(generator, &format!("bench --endpoints=127.0.0.1:{port} {flags}"))
 }
 
 fn peak_mib(process: &Background) -> Result<f64> {

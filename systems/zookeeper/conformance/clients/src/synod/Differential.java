@@ -86,7 +86,7 @@ final class Differential {
       Synod.Setup setup, File files, long zxid, ZooKeeper old, Map<String, String> tree)
       throws Exception {
     try (Synod synod = new Synod(setup, "migrated", "--super-digest=" + SUPER)) {
-      String into = "--into=127.0.0.1:" + (setup.port() + 1);
+      String into = "--endpoints=127.0.0.1:" + (setup.port() + 1);
       String last = "--last-zxid=" + Long.toHexString(zxid);
       String[] command = {setup.program(), "migrate", files.getPath(), into, last};
       refuseDamage(setup, files);
@@ -123,7 +123,7 @@ final class Differential {
   /** Starts Apache's server from a backup, and compares its tree. */
   private static void returnToApache(Synod.Setup setup, Map<String, String> tree) throws Exception {
     File backup = setup.folder().resolve("backup").toFile();
-    String from = "--from=127.0.0.1:" + (setup.port() + 1);
+    String from = "--endpoints=127.0.0.1:" + (setup.port() + 1);
     String output = Synod.run(setup.program(), "backup", backup.getPath(), from);
     expect(output.startsWith("0: "), true, output);
     ServerCnxnFactory port = startApache(backup);

@@ -23,7 +23,7 @@ fn measure(round: &Round, samples: &mut Samples) -> Result<()> {
         let points = [1000, 10_000].map(|count| (count, format!("{count} instances")));
         for (count, point) in points.iter().filter(|it| round.size.includes(&it.1)) {
             let size = format!("--instances {count} --seconds {}", round.size.seconds);
-            let words = format!("bench --json --agents {agents} {size}");
+            let words = format!("bench --json --endpoints {agents} {size}");
             let figures: BTreeMap<String, f64> =
                 serde_json::from_str(&command(&contender.program, &words).read()?)?;
             figures
