@@ -50,12 +50,6 @@ pub(super) fn raw_event(line: &str) -> Result<RawLine, String> {
     }
 }
 
-/// Parses a line of a log with dates, in which lines without a date continue the message before.
-#[deprecated = "the readers of whole logs do not need it"]
-pub fn dated_event(line: &str) -> Result<Line, String> {
-    raw_dated_event(line).map(RawLine::into_line)
-}
-
 pub(super) fn raw_dated_event(line: &str) -> Result<RawLine, String> {
     match logged(line) {
         Some(event) if is_event(event) || has_keywords(event) => parse(event),

@@ -6,10 +6,10 @@ use exhibit::{Exhibit, Lab};
 use model::{NodeId, Process};
 use protocols::register::abd::Abd;
 use protocols::register::{Indication, Request};
+use replica::{Indication as StoreIndication, Operation, Request as StoreRequest};
 use simulator::{AnySubject, AnyValue, Subject, SystemModel};
 use store::etcd::{self, Keys, Put, Query, Range, Reply};
 use store::lab::Store;
-use store::{Indication as StoreIndication, Operation, Request as StoreRequest};
 
 use super::local::LocalLab;
 

@@ -1,8 +1,9 @@
 //! A layer need not repeat what the layer below it already guarantees.
 
 use exhibit::simulated;
-use lab::{Agreement, Lab};
+use lab::Lab;
 use protocols::broadcast::eager::Eager;
+use protocols::broadcast::lab::Agreement;
 use protocols::link::perfect::{Mutant, PerfectLink};
 use simulator::Links;
 

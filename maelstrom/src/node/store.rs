@@ -4,20 +4,20 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use lab::{ServedStore, served_store};
 use model::Process;
+use replica::{Indication, Request};
 use serde_json::{Map, Value as Json, json};
 use store::etcd::{
     Command, Compare, Keys, Operand, Operation as TxnOperation, OperationReply, Put, Query, Range,
     RangeReply, Relation, Reply, SortOrder, SortTarget, Txn,
 };
-use store::{Indication, Request};
+use store::lab::{ServedStore, served_store};
 
 use super::service::{Action, Identity, Operation, Service, operations};
 use crate::{ErrorCode, Message};
 
 /// An operation of the store.
-type StoreOperation = store::Operation<Command, Query>;
+type StoreOperation = replica::Operation<Command, Query>;
 
 /// How often a conflicting transaction is retried before its client learns of the conflict. Each
 /// time, another transaction has succeeded.

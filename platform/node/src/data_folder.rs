@@ -39,23 +39,8 @@ pub fn set_mark(data: &Path, name: &str, is_set: bool) -> io::Result<()> {
 pub fn set_log_aside(data: &Path, others: &[&str]) -> io::Result<()> {
     let mut own = log::own_files(data);
     own.extend(others.iter().map(|name| data.join(name)));
-    move_aside(data, |path| own.contains(&path))
-}
-
-/// Moves all files but the lock and those named in `kept` to such a subfolder.
-///
-/// # Errors
-/// Fails if the disk does.
-#[deprecated = "no node needs it"]
-pub fn set_aside(data: &Path, kept: &[&str]) -> io::Result<()> {
-    move_aside(data, |path| {
-        path.is_file() && !kept.iter().chain([&log::LOCK]).any(|name| path.ends_with(name))
-    })
-}
-
-fn move_aside(data: &Path, is_old: impl Fn(PathBuf) -> bool) -> io::Result<()> {
     let entries: Vec<_> = fs::read_dir(data)?.collect::<Result<_, _>>()?;
-    let mut files = entries.iter().filter(|entry| is_old(entry.path())).peekable();
+    let mut files = entries.iter().filter(|entry| own.contains(&entry.path())).peekable();
     if files.peek().is_none() {
         return Ok(());
     }

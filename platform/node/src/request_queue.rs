@@ -385,13 +385,6 @@ impl<O, R> RequestQueue<O, R> {
         self.first_pending.load(Ordering::Acquire)
     }
 
-    /// Moves all queued requests into `requests`, which must be empty. Returns when the first of
-    /// them was submitted.
-    #[deprecated = "the event loop takes the requests"]
-    pub fn take_requests(&self, requests: &mut Vec<(u64, O)>) -> Instant {
-        self.take_with_traces(requests, &mut VecDeque::new())
-    }
-
     /// Moves all queued requests into `requests`, which must be empty, and adds the recorded ones
     /// to `traced`. Returns when the first was submitted.
     pub(crate) fn take_with_traces(

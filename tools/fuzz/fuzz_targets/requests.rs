@@ -3,8 +3,8 @@
 
 use api::etcd::{Header, Limits, Method};
 use bytes::Bytes;
+use replica::{Machine, Operation};
 use store::etcd::Etcd;
-use store::{Machine, Operation};
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let mut store = Etcd::default();

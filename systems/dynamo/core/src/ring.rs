@@ -82,18 +82,6 @@ impl Ring {
     pub fn is_primary(&self, node: NodeId, partition: Partition) -> bool {
         self.primaries(partition).contains(&node)
     }
-
-    /// Returns the primaries of a partition.
-    #[deprecated = "use `primaries`"]
-    pub fn homes(&self, partition: Partition) -> &[NodeId] {
-        self.primaries(partition)
-    }
-
-    /// Returns whether a node is a primary of a partition.
-    #[deprecated = "use `is_primary`"]
-    pub fn is_home(&self, node: NodeId, partition: Partition) -> bool {
-        self.is_primary(node, partition)
-    }
 }
 
 /// Moves `primaries` members to the front, so that they are spread evenly over the racks.

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use store::Machine;
+use replica::Machine;
 use store::etcd::{Command, Compact, DeleteRange, Etcd, Keys, Put, Query, Range};
 
 const VALUE_SIZE: usize = 256;

@@ -11,10 +11,3 @@ pub mod etcd;
 pub mod lab;
 pub mod services;
 pub mod watched;
-
-pub use replica::{
-    COMMANDS_AT_ONCE, Checkpoint, Command, Directory, FORWARD_WEIGHT, ITEMS_AT_ONCE, Indication,
-    Introductions, KEPT_WEIGHT, Limits, MAX_OPEN_BATCHES, Machine, Member, MemberChange,
-    MemberError, Message, Operation, Origin, RETRY_INTERVAL, Record, Replica, ReplicaMutant,
-    Request, StatePart, Timer, Work,
-};

@@ -13,11 +13,11 @@ use core::fmt::{self, Display};
 
 use model::order::Order;
 use model::{Epoch, Event, Mark, NodeId, Out, Process, Protocol, Rule, named};
+use replica::{Command, Operation, Replica};
 use serde::{Deserialize, Serialize};
 
 use crate::etcd::{self, Etcd, KeyValue, Keys, LeaseCommand, Query, Reply};
 use crate::services::{self, BatchLimits, Dispatcher, Head, StreamId, Transport, Watch};
-use crate::{Command, Operation, Replica};
 
 /// The number of changes that a watcher receives at once.
 pub const EVENTS_AT_ONCE: usize = BatchLimits::SERVED.changes;
@@ -70,7 +70,7 @@ impl Transport<StreamId> for Responses {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Request {
     /// A request to the store.
-    Store(crate::Request<etcd::Command, Query>),
+    Store(replica::Request<etcd::Command, Query>),
     /// Opens a watcher.
     Watch {
         /// Its id, which no other watcher may have.
@@ -93,7 +93,7 @@ pub enum Request {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Indication {
     /// An indication of the store.
-    Store(crate::Indication<Reply>),
+    Store(replica::Indication<Reply>),
     /// A watcher is open, and will receive the events after this revision.
     Opened {
         /// Its id.
@@ -166,11 +166,12 @@ impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
     ) {
         let lift = (|message| message, |timer| timer, |record| record);
         for indication in out.run_child(lift, |child| run(&mut self.replica, child)) {
-            let is_change = matches!(indication, crate::Indication::Leader { leader: Some(_), .. });
+            let is_change =
+                matches!(indication, replica::Indication::Leader { leader: Some(_), .. });
             if is_change && self.mutant == Some(Mutant::LostAtLeaderChange) {
                 self.watchers.values_mut().for_each(|it| it.lost = Some(it.told + 1));
             }
-            let is_own = matches!(indication, crate::Indication::Reply { id: OWN_REQUEST, .. });
+            let is_own = matches!(indication, replica::Indication::Reply { id: OWN_REQUEST, .. });
             if !is_own {
                 out.indicate(Indication::Store(indication));
             }
@@ -276,7 +277,7 @@ impl<O: Order<Command = Command<etcd::Command>>> WatchedStore<O> {
         if let Some(id) = first.filter(|_| self.replica.leader().1 != Some(self.replica.id())) {
             let revoke = etcd::Command::Lease(LeaseCommand::Revoke { id });
             let (id, operation) = (OWN_REQUEST, Operation::Update(revoke));
-            let request = crate::Request::Execute { id, operation };
+            let request = replica::Request::Execute { id, operation };
             self.with_replica(out, |replica, out| replica.request(request, out));
         }
     }
@@ -324,7 +325,7 @@ impl<O: Order<Command = Command<etcd::Command>>> Process for WatchedStore<O> {
     }
 
     fn timer(&mut self, timer: Self::Timer, out: &mut Out<Self>) {
-        if timer == crate::Timer::Due && self.mutant == Some(Mutant::RevokedByOldLeader) {
+        if timer == replica::Timer::Due && self.mutant == Some(Mutant::RevokedByOldLeader) {
             self.revoke_expired(out);
         }
         self.with_replica(out, |replica, out| replica.timer(timer, out));
@@ -392,7 +393,7 @@ impl<O: Protocol + Order<Command = Command<etcd::Command>>> Protocol for Watched
         },
         Mark {
             name: "a lease expires",
-            seen: |event, _| matches!(event, Event::Timer(crate::Timer::Due)),
+            seen: |event, _| matches!(event, Event::Timer(replica::Timer::Due)),
         },
     ];
 

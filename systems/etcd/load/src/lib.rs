@@ -12,7 +12,5 @@ mod watchers;
 
 #[cfg(feature = "failover")]
 pub use failover::Ended;
-pub use measure::{Histogram, Measurement};
 pub use measurement::{Cluster, Load, Pace, Task};
 pub use operation::Operation;
-pub use store_client::{Access, Connection, Failure, Stream};

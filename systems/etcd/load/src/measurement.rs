@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use measure::{Measurement, Round, run_clients};
 use model::Random;
-use store_client::{Connection, Failure};
+use store_client::{Access, Connection, Failure};
 
-use crate::{Access, Operation};
+use crate::Operation;
 
 /// The number of clients that write all keys before a measurement, or revoke leases after it.
 pub(crate) const WRITERS: usize = 64;

@@ -5,9 +5,11 @@ use clap::builder::PossibleValuesParser;
 use commands::cluster::bench::{self, BenchFlags, Target, WARM_UP};
 use commands::failure::Failure;
 use commands::program::runtime;
-use load::{Access, Cluster, Load, Measurement, Operation, Pace};
+use load::{Cluster, Load, Operation, Pace};
+use measure::Measurement;
 use serde_json::json;
 use server::Url;
+use store_client::Access;
 
 use crate::access::ClientTls;
 

@@ -106,9 +106,9 @@ impl Chaos {
             _ => Scenario::Plan,
         };
         flags.run(|folder, progress| {
-            let (order, folder) = (self.order.nearest(), folder.to_path_buf());
+            let (order, folder) = (self.order, folder.to_path_buf());
             let config = Config { plan, workload, program, first_program, order, scenario, folder };
-            store::run_over(self.order, liar.as_ref(), &config, interrupt(), progress)
+            store::run(liar.as_ref(), &config, interrupt(), progress)
         })
     }
 

@@ -197,7 +197,7 @@ impl Target {
 
     /// Returns the node, if only one folder is wanted.
     fn single_node(&self) -> Result<Option<Founder>, Failure> {
-        let order = self.order.nearest();
+        let order = self.order;
         if self.node.is_some() || !self.founders.are_listed() {
             if let Some(name) = self.founders.given_name().filter(|_| self.node.is_none()) {
                 return Err(Failure::new(format!(
@@ -220,7 +220,7 @@ impl Target {
         let founder = Founder { cluster, ..founder };
         let folder = NewFolder::begin(&self.data).map_err(fail)?;
         let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
-        folder.fill(backup, wal.as_ref(), founder, self.order).map_err(fail)?;
+        folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
         wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
         // The flags of the first start cannot tell the number of the cluster.
         place.iter().try_for_each(|place| place.save(&self.data)).map_err(fail)?;
@@ -234,8 +234,8 @@ impl Target {
         let cluster = open_cluster_file(data, nodes, order)?;
         for node in (0..nodes).map(NodeId) {
             let folder = NewFolder::begin(&data.join(node.to_string())).map_err(fail)?;
-            let founder = Founder { node, cluster, founders: nodes.into(), order: order.nearest() };
-            folder.fill(backup, None, founder, order).map_err(fail)?;
+            let founder = Founder { node, cluster, founders: nodes.into(), order };
+            folder.fill(backup, None, founder).map_err(fail)?;
             folders.insert(0, folder);
         }
         folders.into_iter().try_for_each(NewFolder::finish).map_err(fail)?;

@@ -154,7 +154,7 @@ impl Serve {
         let manager = systemd.clone();
         let reporter = thread::spawn(move || report(&events, &manager));
         let stop = watch_for_stop(with_parent)?;
-        let served = server::serve_with(config, options, sender, async {
+        let served = server::serve(config, options, sender, async {
             // An error means that the sender was dropped, which also requests a stop.
             let _ = stop.await;
             systemd.report_stopping();
@@ -257,7 +257,6 @@ impl Serve {
                  --allow-peers-without",
             ));
         }
-        options.order = Some(self.order);
         (options.keys, options.lie) = (keys, self.byzantine.lie(self.node));
         warnings.extend(options.wal_folder.as_deref().and_then(server::private::warning));
         warnings.extend(self.bootstrap.warning(&self.data()));
@@ -311,8 +310,7 @@ impl Serve {
             }
         } else {
             let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
-            let config =
-                Config { tls, listen: self.named.listen(), order: self.order.nearest(), ..usual };
+            let config = Config { tls, listen: self.named.listen(), order: self.order, ..usual };
             match rejoin {
                 Some(via) => self.bootstrap.start(&self.named, own, config, via)?,
                 None => self.bootstrap.check(&self.named, own, config)?,
@@ -320,7 +318,7 @@ impl Serve {
         };
         let routes = self.route.into_iter().collect();
         let jwt = self.auth.jwt();
-        let (uses_leases, order) = (self.leader_leases, self.order.nearest());
+        let (uses_leases, order) = (self.leader_leases, self.order);
         let open =
             |path| server::Gate::open(path).map_err(|error| commands::file::fail(path, error));
         let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);

@@ -10,12 +10,12 @@ use api::etcd::Limits;
 use model::{NodeId, NodeSet};
 use node::Address;
 use node::Gate;
-use store::Member;
+use replica::Member;
 
 use crate::error::Error;
 use crate::maps::map_of;
 use crate::options::{LIES, Options};
-use crate::order::{OrderProtocol, StoreOrder};
+use crate::order::StoreOrder;
 use crate::retention::Retention;
 use crate::timing::Timing;
 use crate::tls::Tls;
@@ -48,9 +48,8 @@ pub struct Config {
     pub members: BTreeMap<NodeId, Addresses>,
     /// The names of the founders, if they are not `n0` and so on.
     pub names: BTreeMap<NodeId, String>,
-    /// The protocol that orders the commands. All nodes have the same one. [`Options::order`] can
-    /// replace it.
-    pub order: OrderProtocol,
+    /// The protocol that orders the commands. All nodes have the same one.
+    pub order: StoreOrder,
     /// Where this node listens.
     pub listen: Listen,
     /// Whether this node has joined a running cluster. Otherwise `members` have founded it, and
@@ -121,7 +120,7 @@ impl Config {
             cluster,
             members,
             names: BTreeMap::new(),
-            order: OrderProtocol::default(),
+            order: StoreOrder::default(),
             listen: Listen::default(),
             has_joined: false,
             quota,
@@ -146,7 +145,7 @@ impl Config {
     /// Fails with the reason for which a node would not start.
     pub fn check(&self, options: &Options) -> Result<(), Error> {
         self.own_addresses()?;
-        let order = self.chosen_order(options);
+        let order = self.order;
         order.check_nodes(self.members.len())?;
         self.check_keys(options)?;
         if let Some(why) = order.why_fixed().filter(|_| self.has_joined) {
@@ -172,7 +171,7 @@ impl Config {
 
     /// Checks that this node has its own keys if its order needs any, and none otherwise.
     fn check_keys(&self, options: &Options) -> Result<(), Error> {
-        let (order, me, nodes) = (self.chosen_order(options), self.me, self.members.len());
+        let (order, me, nodes) = (self.order, self.me, self.members.len());
         let needless = |flag| format!("{flag} needs --order pbft or hotstuff, not {order}");
         let why = match (&options.keys, &options.lie) {
             (Some(_), _) if !order.is_byzantine() => needless("--keys"),
@@ -253,15 +252,10 @@ impl Config {
         self.founders().len() == 1 && !self.names.is_empty()
     }
 
-    /// Returns the protocol that orders the commands of a node with these options.
-    pub(crate) fn chosen_order(&self, options: &Options) -> StoreOrder {
-        options.order.unwrap_or(self.order.into())
-    }
-
     /// Returns the settings that the nodes of all systems have. They lack the ports, which
     /// [`Options::urls`] can change.
     pub(crate) fn of_node(&self, options: &Options) -> node::Config {
-        let engine = self.chosen_order(options).into();
+        let engine = self.order.into();
         let (data, no_port) = (self.data.clone(), SocketAddr::from(([0; 4], 0)));
         let mut node = node::Config::new(self.me, self.cluster, engine, data, no_port);
         node.listen.clear();

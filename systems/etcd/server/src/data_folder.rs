@@ -26,7 +26,7 @@ pub fn check_data(config: &Config, options: &Options) -> Result<(), Error> {
 
 /// Checks the folders as [`check_data`] does, and converts a log of an earlier format.
 pub fn prepare(config: &Config, options: &Options) -> Result<(), LogError> {
-    let engine = config.chosen_order(options).into();
+    let engine = config.order.into();
     let identity = Identity { cluster: config.cluster, node: config.me.0, engine };
     check_data_folder(config, options)?;
     log::use_wal_folder(&config.data, wal_folder(config, options), identity)?;
@@ -55,7 +55,7 @@ pub fn follow_moved_segments(data: &Path, options: &Options) -> Result<(), Error
 fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError> {
     let (node, cluster, nodes) = (config.me.0, config.cluster, config.members.len());
     let flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
-    check_folder_of_node(&config.data, options, config.chosen_order(options), flags)
+    check_folder_of_node(&config.data, options, config.order, flags)
 }
 
 /// Refuses a foreign data folder, with the command that restores a backup for this very node.

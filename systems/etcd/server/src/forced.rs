@@ -7,10 +7,9 @@ use std::sync::mpsc::Sender;
 
 use model::order::Order;
 use node::forced::{self, LastUse, refusal};
-use replica::SoleLeader;
 use replica::joiner::{Roster, Takeover};
+use replica::{Command, Directory, SoleLeader};
 use store::etcd::{self, Etcd};
-use store::{Command, Directory};
 
 use crate::config::Config;
 use crate::error::Error;
@@ -33,7 +32,7 @@ pub fn prepare<O: Order<Command = Command<etcd::Command>>>(
     if !options.forces_new_cluster {
         return Ok(LastUse::note_usual_start(&config.data)?);
     }
-    if let Some(why) = config.chosen_order(options).why_fixed() {
+    if let Some(why) = config.order.why_fixed() {
         return Err(refusal(&format!("{why}. Restore a backup")).into());
     }
     // The flags may already list this node alone.

@@ -17,12 +17,12 @@ use std::path::Path;
 use model::{NodeId, NodeSet};
 use node::log::{self, LogError};
 use protocols_order::raft::{self, Base, Content};
+use replica::{Command, Introductions, Origin};
 use serde::Deserialize;
 use store::etcd::{self, Part};
-use store::{Command, Introductions, Origin};
 
 /// A record of the current format.
-type Current = store::Record<raft::Record<Command<etcd::Command>>, Base, Part>;
+type Current = replica::Record<raft::Record<Command<etcd::Command>>, Base, Part>;
 
 #[derive(Deserialize)]
 enum Record {

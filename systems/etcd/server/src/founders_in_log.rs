@@ -12,8 +12,8 @@ use node::log::{Identity, Log};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Raft};
 use protocols_order::zab::{self, Zab};
+use replica::{Command, Machine, Member, MemberChange, Record};
 use store::etcd::{self, Etcd};
-use store::{Command, Machine, Member, MemberChange, Record};
 
 use crate::log;
 use crate::order::StoreOrder;

@@ -6,8 +6,8 @@ use model::{Named, NodeId};
 use node::ELECTION_TIMEOUT;
 use protocols_bft::{Lie, Setup};
 use protocols_viewstamped::Viewstamped;
+use replica::Machine;
 use signatures::{Keys, Scheme};
-use store::Machine;
 use store::byzantine::Ordered;
 use store::etcd::Etcd;
 

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use bytes::BytesMut;
 use protocols_order::raft::Raft;
-use store::Replica;
+use replica::Replica;
 use store::etcd::{Command, Etcd};
 
 use crate::{backup, clients};
 
-type Store = Replica<Raft<store::Command<Command>>, Etcd>;
+type Store = Replica<Raft<replica::Command<Command>>, Etcd>;
 type Message = <Store as model::Process>::Message;
 type Record = <Store as model::Process>::Record;
 

@@ -8,7 +8,6 @@ use node::ELECTION_TIMEOUT;
 use node::peers::Access;
 
 use crate::keys::NodeKeys;
-use crate::order::StoreOrder;
 use crate::timing::Timing;
 use crate::urls::Urls;
 
@@ -50,8 +49,6 @@ pub struct Options {
     pub max_streams: Option<u32>,
     /// The timers of the order protocol, if they are not its usual ones.
     pub timing: Option<Timing>,
-    /// The protocol that orders the commands, instead of the one in the `Config`.
-    pub order: Option<StoreOrder>,
     /// The keys of this node, which a Byzantine order needs. Their
     /// [credentials](NodeKeys::credentials) must be those for peers in the `Config`.
     pub keys: Option<NodeKeys>,
@@ -77,7 +74,6 @@ impl Default for Options {
             keepalive_timeout: Duration::from_secs(30),
             max_streams: None,
             timing: None,
-            order: None,
             keys: None,
             lie: None,
         }

@@ -8,64 +8,7 @@ use node::{Engine, Protocol};
 use crate::error::Error;
 
 /// The protocol that puts the commands of the store into one order. All nodes of a cluster use the
-/// same one, and the log of a node is of no use to another protocol. Programs match on this type,
-/// so it gains no variants: [`StoreOrder`] also has the later protocols.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum OrderProtocol {
-    /// Raft, whose members can change while the cluster runs.
-    #[default]
-    Raft,
-    /// Multi-Paxos, whose members are the founders of the cluster.
-    MultiPaxos,
-}
-
-impl OrderProtocol {
-    /// All protocols. The position of each is its number in logs and in the hellos of peers.
-    const ALL: [OrderProtocol; 2] = [OrderProtocol::Raft, OrderProtocol::MultiPaxos];
-
-    /// The names of all protocols, which are those of `synod list`.
-    pub const NAMES: [&str; 2] = ["raft", "multi-paxos"];
-
-    /// Returns the protocol's number in logs and in the hellos of peers.
-    pub fn number(self) -> u16 {
-        self as u16
-    }
-
-    /// Returns the protocol with this number.
-    pub fn from_number(number: u16) -> Option<OrderProtocol> {
-        OrderProtocol::ALL.get(usize::from(number)).copied()
-    }
-
-    /// Returns whether members can join and leave while the cluster runs.
-    pub fn changes_members(self) -> bool {
-        self == OrderProtocol::Raft
-    }
-}
-
-impl From<OrderProtocol> for Engine {
-    fn from(order: OrderProtocol) -> Engine {
-        StoreOrder::from(order).into()
-    }
-}
-
-impl fmt::Display for OrderProtocol {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(OrderProtocol::NAMES[*self as usize])
-    }
-}
-
-impl FromStr for OrderProtocol {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<OrderProtocol, String> {
-        let named = OrderProtocol::ALL.into_iter().find(|order| order.to_string() == text);
-        named.ok_or_else(|| format!("it must be one of {}", OrderProtocol::NAMES.join(", ")))
-    }
-}
-
-/// Every protocol that can order the commands of the store. [`Options::order`] chooses one.
-///
-/// [`Options::order`]: crate::Options::order
+/// same one, and the log of a node is of no use to another protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum StoreOrder {
@@ -175,24 +118,9 @@ impl StoreOrder {
         (!self.changes_members()).then(why)
     }
 
-    /// Returns the [`OrderProtocol`] that treats members in the same way: the protocol itself, if
-    /// that type has it.
-    pub fn nearest(self) -> OrderProtocol {
-        if self.changes_members() { OrderProtocol::Raft } else { OrderProtocol::MultiPaxos }
-    }
-
     /// Returns the protocol of an engine, unless it belongs to another system.
     pub(crate) fn of_engine(engine: Engine) -> Option<StoreOrder> {
         StoreOrder::ALL.iter().copied().find(|order| Engine::from(*order) == engine)
-    }
-}
-
-impl From<OrderProtocol> for StoreOrder {
-    fn from(order: OrderProtocol) -> StoreOrder {
-        match order {
-            OrderProtocol::Raft => StoreOrder::Raft,
-            OrderProtocol::MultiPaxos => StoreOrder::MultiPaxos,
-        }
     }
 }
 

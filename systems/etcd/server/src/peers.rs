@@ -14,7 +14,6 @@ pub use node::peers::{
     MAX_UNIDENTIFIED_CONNECTIONS, PeerEvent, PeersError, Target,
 };
 
-use crate::order::OrderProtocol;
 use crate::tls::Credentials;
 
 /// The connections of one node to its peers.
@@ -43,12 +42,6 @@ impl Peers {
     /// Uses TLS for all connections. Must be called before the first tick.
     pub fn use_tls(&mut self, credentials: Arc<Credentials>) {
         self.0.use_tls(credentials.to_node());
-    }
-
-    /// Accepts only peers that use this protocol. Must be called before the first tick.
-    #[deprecated = "a node sets its own protocol"]
-    pub fn use_order(&mut self, order: OrderProtocol) {
-        self.0.use_engine(order.into());
     }
 
     /// Connects to exactly these peers from now on.

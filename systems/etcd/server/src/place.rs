@@ -8,9 +8,9 @@ use std::{fs, io};
 use model::NodeId;
 use node::Address;
 use node::data_folder::{self, set_log_aside, set_mark};
+use replica::Member;
 use replica::joiner::{self, Folder, Record};
 use serde::{Deserialize, Serialize};
-use store::Member;
 
 use crate::config::{Addresses, Config};
 use crate::error::Error;

@@ -3,8 +3,7 @@
 use std::sync::mpsc::Sender;
 
 use model::order::Order;
-use replica::{Setup, seat};
-use store::{Command, Machine, Replica};
+use replica::{Command, Machine, Replica, Setup, seat};
 
 use crate::config::Config;
 use crate::event::NodeEvent;

@@ -8,7 +8,7 @@ use model::{NodeId, Process};
 use protocols_order::multi_paxos;
 use protocols_order::raft::{self, Entry, Log, Raft};
 use protocols_order::zab::{self, Zab};
-use store::{Command, Machine, Record, Replica};
+use replica::{Command, Machine, Record, Replica};
 
 /// Applies a record.
 ///

@@ -11,14 +11,14 @@ use node::log::Identity;
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Base, Members, Position, Raft};
 use protocols_order::zab::{self, Zab};
+use replica::{Command, Machine, Record, Replica, StatePart};
 use store::etcd::Etcd;
-use store::{Command, Machine, Record, Replica, StatePart};
 
 use crate::backup::{Backup, HashCheck};
 use crate::error::Error;
 use crate::event_loop::one_per_frame;
 use crate::log;
-use crate::order::{OrderProtocol, StoreOrder};
+use crate::order::StoreOrder;
 use crate::private;
 
 /// The slot at which the log of a restored cluster begins: it has one command, whose effect is the
@@ -47,7 +47,7 @@ pub struct Founder {
     /// How many nodes found the cluster.
     pub founders: usize,
     /// The protocol that orders the commands.
-    pub order: OrderProtocol,
+    pub order: StoreOrder,
 }
 
 /// A folder that a restore fills. No node starts in it before [`NewFolder::finish`], even after a
@@ -75,7 +75,7 @@ pub fn check_backup(file: &Path) -> Result<(), Error> {
 pub fn restore(file: &Path, data: &Path, founder: Founder) -> Result<(), Error> {
     let backup = Backup::read(file, HashCheck::Required)?;
     let folder = NewFolder::begin(data)?;
-    folder.fill(&backup, None, founder, founder.order.into())?;
+    folder.fill(&backup, None, founder)?;
     folder.finish()
 }
 
@@ -117,7 +117,7 @@ impl NewFolder {
     }
 
     /// Writes the log of a founder whose state is the content of a backup. Its segments go to
-    /// `wal`, if that is given. The log is one of `order`, which replaces the founder's.
+    /// `wal`, if that is given.
     ///
     /// # Errors
     /// Fails if the node is not one of the founders, or if the disk fails.
@@ -126,9 +126,8 @@ impl NewFolder {
         backup: &Backup,
         wal: Option<&NewFolder>,
         founder: Founder,
-        order: StoreOrder,
     ) -> Result<(), Error> {
-        let Founder { node: me, founders, .. } = founder;
+        let Founder { node: me, founders, order, .. } = founder;
         if me.index() >= founders || founders > NodeSet::CAPACITY {
             return Err(Error::Backup(format!(
                 "{me} is not one of the cluster's {founders} nodes"

@@ -8,7 +8,7 @@ use model::NodeId;
 use node::peers::ask;
 use node::{Engine, Url};
 use replica::joiner::Roster;
-use store::{Directory, Member};
+use replica::{Directory, Member};
 
 use crate::config::Config;
 use crate::status::Status;

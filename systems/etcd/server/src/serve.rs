@@ -15,13 +15,12 @@ use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{Leases, Raft, Setup};
 use protocols_order::zab::{self, Zab};
-use replica::{Membership, SoleLeader, seat};
+use replica::{Command, Machine, Membership, Replica, SoleLeader, seat};
 #[cfg(feature = "all-engines")]
 use store::byzantine::distrusting;
 #[cfg(feature = "all-engines")]
 use store::etcd::UniformEtcd;
 use store::etcd::{self, Etcd, announce_uniform};
-use store::{Command, Machine, Replica};
 use tokio::runtime::Runtime;
 
 use crate::clients::{self, EtcdService};
@@ -59,18 +58,6 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 /// fails.
 pub fn serve(
     config: Config,
-    events: Sender<NodeEvent>,
-    stop: impl Future<Output = ()>,
-) -> Result<(), Error> {
-    serve_with(config, Options::default(), events, stop)
-}
-
-/// Runs a node as [`serve`] does, with further settings.
-///
-/// # Errors
-/// Fails as [`serve`] does.
-pub fn serve_with(
-    config: Config,
     options: Options,
     events: Sender<NodeEvent>,
     stop: impl Future<Output = ()>,
@@ -93,8 +80,7 @@ fn serve_until(
         copies::check_is_no_copy(&config)?;
     }
     data_folder::prepare(&config, &options).map_err(Error::Log)?;
-    let order = config.chosen_order(&options);
-    let config = Config { order: order.nearest(), ..config };
+    let order = config.order;
     match order {
         StoreOrder::Zab => {
             forced::prepare(zab(&config, &options), &SoleLeader::ZAB, &config, &options, &events)?
@@ -193,7 +179,7 @@ where
     let open_port = OpenPortWarning::new(&config.tls.to_node(), &options.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
     let (queue, mut setup) = (network.queue.clone(), setup(&config, &options.urls)?);
-    if config.chosen_order(&options).is_byzantine() {
+    if config.order.is_byzantine() {
         setup.founders.iter_mut().chain([&mut setup.own]).for_each(announce_uniform);
     }
     queue.leave_sampling_to_front();
@@ -205,8 +191,7 @@ where
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
-    let (runtime, start) =
-        (start_runtime()?, start_time(config.chosen_order(&options), &options, &log));
+    let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);

@@ -9,8 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use model::{NodeId, NodeSet};
 pub use node::Election;
 use node::{Recent, Trace};
-use replica::seat;
-use store::Directory;
+use replica::{Directory, seat};
 use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 
 use crate::states::Captures;
@@ -109,23 +108,9 @@ impl Status {
         self.node.set_connected(nodes.iter().collect());
     }
 
-    /// Returns the seats of the nodes that this node reaches, including itself.
-    pub fn connected(&self) -> NodeSet {
-        let directory = self.directory();
-        let holds_seat = |node: &NodeId| directory.holder(seat(*node)).is_none_or(|it| it == *node);
-        self.connected_members().into_iter().filter(holds_seat).map(seat).collect()
-    }
-
     /// Returns the numbers of the nodes that this node reaches, including itself.
     pub fn connected_members(&self) -> Vec<NodeId> {
         self.node.connected()
-    }
-
-    /// Returns whether the other voters would lack a connected majority without this member.
-    #[deprecated = "use `other_started_voters`"]
-    pub fn is_needed_for_quorum(&self, node: NodeId) -> bool {
-        self.connected_members().contains(&node)
-            && !self.other_started_voters(node).has_majority(self.connected())
     }
 
     /// Returns the voters that have started, without this member.

@@ -7,7 +7,7 @@ use model::Fingerprint;
 
 use super::lock_service::LockService;
 use crate::database::{Comparison, LockRequest, Operation, Response, StoredKey, Transaction};
-use crate::job::{Done, Fault, Job, Key, LeaseId};
+use crate::job::{Done, Fault, Job, Key};
 
 /// The files and the keys of one database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -67,12 +67,6 @@ impl Services {
             job => return self.execute_on_locks(job),
         }
         Ok(Done::Nothing)
-    }
-
-    /// Returns the lease that a key is bound to.
-    #[deprecated = "no check needs it"]
-    pub fn lease_of(&self, key: &str) -> Option<LeaseId> {
-        self.locks.keys.get(key)?.lease
     }
 
     fn execute_on_locks(&mut self, job: Job) -> Result<Done, Fault> {

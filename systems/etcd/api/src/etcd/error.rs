@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use store::MemberError;
+use replica::MemberError;
 use store::etcd::{AuthError, Error as StoreError};
 use tonic::{Code, Status};
 

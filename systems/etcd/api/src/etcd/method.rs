@@ -11,7 +11,7 @@ use super::nested::{decode, decode_txn};
 use super::{Error, Header, Limits, Request, compaction, delete_range, put, range, txn};
 
 /// An operation of the replicated store.
-type Operation = store::Operation<Command, Query>;
+type Operation = replica::Operation<Command, Query>;
 
 /// A method of the KV service.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

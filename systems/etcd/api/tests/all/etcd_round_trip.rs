@@ -5,7 +5,7 @@ use api::etcd::etcdserverpb as pb;
 use api::etcd::{self, Header, Limits, mvccpb};
 use bytes::Bytes;
 use prost::Message;
-use store::Machine;
+use replica::Machine;
 use store::etcd::*;
 
 fn bytes(text: &'static str) -> Bytes {

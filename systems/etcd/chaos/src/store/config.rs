@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use server::OrderProtocol;
+use server::StoreOrder;
 use simulator::Plan;
 
 /// Which faults to inject, and how clients use the store meanwhile.
@@ -20,7 +20,7 @@ pub struct Config {
     /// The course of the run.
     pub scenario: Scenario,
     /// The protocol that orders the commands.
-    pub order: OrderProtocol,
+    pub order: StoreOrder,
     /// The folder for the nodes' logs.
     pub folder: PathBuf,
 }

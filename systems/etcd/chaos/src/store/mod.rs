@@ -5,7 +5,7 @@
 //!      -> faults at their times -> heal -> every node accepts a write -> check -> Report
 //! ```
 //!
-//! The plan is the one that `simulator` runs and [`crate::protocol`] performs on any protocol. The
+//! The plan is the one that `simulator` runs and [`faults::protocol`] performs on any protocol. The
 //! report names every part of it that cannot be injected into real processes.
 
 mod client;
@@ -27,6 +27,6 @@ pub use final_checks::read_everything;
 pub use history::{Event, History};
 pub use liar::Liar;
 pub use resize::{NODES as RESIZED_NODES, remaining as remaining_nodes};
-pub use run::{run, run_over};
+pub use run::run;
 pub use verdict::{Verdict, check};
 pub use workload::Workload;

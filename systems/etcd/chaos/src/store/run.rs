@@ -30,31 +30,18 @@ type Histories = Vec<(&'static str, String)>;
 
 /// Runs the store under the faults of a plan, and checks what its clients saw. Returns a report,
 /// and the recorded histories. `progress` receives every fault when it begins or ends. Once
-/// `stop` is set, all faults heal.
+/// `stop` is set, all faults heal. A liar belongs to the plan's core if it must go on lying after
+/// that.
 ///
 /// # Errors
 /// A node cannot be started, or its log cannot be damaged.
 pub fn run(
-    config: &Config,
-    stop: &AtomicBool,
-    progress: &mut dyn FnMut(Duration, &str),
-) -> Result<(Report, Histories), String> {
-    run_over(config.order.into(), None, config, stop, progress)
-}
-
-/// Runs the store as [`run`] does, over `order` instead of the protocol in `config`. A liar
-/// belongs to the plan's core if it must go on lying after the other faults have healed.
-///
-/// # Errors
-/// Fails as [`run`] does.
-pub fn run_over(
-    order: StoreOrder,
     liar: Option<&Liar>,
     config: &Config,
     stop: &AtomicBool,
     progress: &mut dyn FnMut(Duration, &str),
 ) -> Result<(Report, Histories), String> {
-    let (plan, nodes) = (&config.plan, config.plan.nodes);
+    let (plan, nodes, order) = (&config.plan, config.plan.nodes, config.order);
     let founders = if config.scenario == Scenario::Resize { 1 } else { nodes };
     let history = History::default();
     let report_event = |at, text: &str| {

@@ -11,11 +11,11 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use model::NodeId;
+use replica::MemberChange;
 use serde::{Deserialize, Serialize};
 
 use super::command::Command;
 use super::reply::Error;
-use crate::MemberChange;
 
 /// The maximum number of alarms: both kinds for twice as many ids as a cluster has seats.
 pub const MAX_ALARMS: usize = 256;
@@ -97,7 +97,7 @@ mod tests {
 
     use super::*;
     use crate::etcd::{Etcd, Reply};
-    use crate::{Directory, Machine, Member, MemberError};
+    use replica::{Directory, Machine, Member, MemberError};
 
     const ALARM: Alarm = Alarm { kind: AlarmKind::NoSpace, member: u64::MAX };
 

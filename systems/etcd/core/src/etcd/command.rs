@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
+use replica::MemberChange;
 use serde::{Deserialize, Serialize};
 
 use super::auth::AuthChange;
 use super::keys::Keys;
 use super::text::{List, Text, WholeChange};
-use crate::MemberChange;
 
 /// A request that changes the store, and is therefore replicated.
 // `nesting.rs` repeats the variants.

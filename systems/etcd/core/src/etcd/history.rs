@@ -163,8 +163,8 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::Machine;
     use crate::etcd::{AuthChange, Command, Compact, Put};
+    use replica::Machine;
 
     #[test]
     fn compacted_versions_are_in_order_across_batches() {

@@ -47,6 +47,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use model::NodeId;
+use replica::{Directory, Machine, MemberChange, MemberError};
 
 pub use alarms::{Alarm, AlarmKind, MAX_ALARMS};
 pub use auth::{Auth, AuthChange, AuthError, Permission, ROOT, User};
@@ -64,7 +65,6 @@ pub use reply::{
     TxnReply,
 };
 
-use crate::{Directory, Machine, MemberChange, MemberError};
 use leases::Lease;
 use store::Store;
 pub use store::{

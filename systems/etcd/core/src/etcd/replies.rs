@@ -105,8 +105,8 @@ mod tests {
     use alloc::vec;
 
     use super::*;
-    use crate::Machine;
     use crate::etcd::{Command, Etcd, Put};
+    use replica::Machine;
 
     fn put(etcd: &mut Etcd, key: u8, size: usize, time: u64) -> Reply {
         let put = Put { prev_kv: true, ..Put::new("a".into(), vec![0; size].into()) };

@@ -5,11 +5,11 @@ use core::fmt::{self, Display};
 
 use bytes::Bytes;
 use model::NodeId;
+use replica::MemberError;
 use serde::{Deserialize, Serialize};
 
 use super::auth::AuthError;
 use super::text::{List, Text};
-use crate::MemberError;
 
 /// The reply to a command or a query.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

@@ -5,8 +5,7 @@ use core::ascii;
 use core::fmt::{self, Display};
 
 use model::NodeId;
-
-use crate::{Member, MemberChange};
+use replica::{Member, MemberChange};
 
 /// The maximum number of bytes shown of a key or a value: enough for a path such as
 /// `/registry/pods/default`, and few enough that a put fits into 100 columns.

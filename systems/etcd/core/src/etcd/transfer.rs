@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::fmt::{self, Display};
 
 use bytes::Bytes;
+use replica::Directory;
 use serde::{Deserialize, Serialize};
 
 use super::Etcd;
@@ -16,7 +17,6 @@ use super::rewrites;
 use super::store::{Steps, Store};
 use super::version::Version;
 use super::version_list::{IndexedVersionList, VersionList};
-use crate::Directory;
 use storage::tree::{Position, RunWriter};
 
 /// The size at which a part is complete, in bytes. The item that reaches it is still included. On a

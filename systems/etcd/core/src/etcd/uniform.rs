@@ -13,10 +13,10 @@ use core::borrow::Borrow;
 
 use bytes::Bytes;
 use model::NodeId;
+use replica::{Directory, Machine, Member, MemberChange, MemberError};
 
 use super::rewrites::Rewrites;
 use super::{Command, Etcd, Part, Query, Reply};
-use crate::{Directory, Machine, Member, MemberChange, MemberError};
 
 /// A store that has the same state on all correct members, whichever releases they have run.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

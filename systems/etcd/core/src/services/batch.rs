@@ -91,8 +91,8 @@ mod tests {
     use alloc::vec;
 
     use super::*;
-    use crate::Machine;
     use crate::etcd::{Command, DeleteRange, Keys, Operation, Put, Txn};
+    use replica::Machine;
 
     #[test]
     fn a_key_that_is_deleted_and_created_in_one_revision_has_one_previous_pair() {

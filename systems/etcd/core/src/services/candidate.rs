@@ -185,8 +185,8 @@ pub fn candidates(name: &[u8]) -> Keys {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Machine;
     use crate::etcd::Etcd;
+    use replica::Machine;
 
     fn get(state: &Etcd, key: &'static str) -> Option<KeyValue> {
         state.pairs(&Range::new(Keys::One(key.into()))).unwrap().next()

@@ -1,7 +1,7 @@
 //! Tests of the checks before a command is proposed, and of commands that were not checked.
 
 use bytes::Bytes;
-use store::Machine;
+use replica::Machine;
 use store::etcd::*;
 
 fn bytes(text: &'static str) -> Bytes {
@@ -199,7 +199,7 @@ fn commands_that_are_nested_too_deeply_are_not_decoded() {
         Command::Compact(Compact { revision: 1 }),
         Command::Lease(LeaseCommand::Revoke { id: 1 }),
         Command::Expire,
-        Command::Member(store::MemberChange::ClearCorrupt(None)),
+        Command::Member(replica::MemberChange::ClearCorrupt(None)),
         Command::Auth(AuthChange::Disable),
     ];
     for (wrap, inner) in wrappers.into_iter().flat_map(|it| inner.clone().map(|inner| (it, inner)))

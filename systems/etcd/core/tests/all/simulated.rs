@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use exhibit::{Lab, Settings};
 use model::{Named, NodeId, NodeSet, Process, Random};
 use pinned::KnownSeeds;
+use replica::{Indication, Machine, MemberError, Operation, ReplicaMutant, Request};
 use simulator::{
     AnySubject, AnyValue, Campaign, HistoryVerdict, InterfaceEvent, MarkCount, Options, Plan,
     Subject, campaign, draw,
@@ -15,7 +16,6 @@ use store::etcd::{
     Reply,
 };
 use store::lab::{Compared, Grammar, Reference, Store};
-use store::{Indication, Machine, MemberError, Operation, ReplicaMutant, Request};
 
 use crate::find;
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use load::Histogram;
+use measure::Histogram;
 use serde::Serialize;
 
 use super::run::{Costs, Run};

@@ -15,9 +15,10 @@ use commands::cluster::bench::WARM_UP;
 use commands::cluster::chaos::this_program;
 use commands::program::runtime;
 use commands::watch::interrupt;
-use load::{Access, Ended};
+use load::Ended;
 use serde_json::Value;
 use server::StoreOrder;
+use store_client::Access;
 
 use super::run::{Costs, Run, TIMEOUT, VALUE_SIZE};
 

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use exhibit::{Entry, Settings};
 use model::{NodeId, Random};
+use replica::{Indication, KEPT_WEIGHT, Operation, Request};
 use server::StoreOrder;
 use simulator::timed::{Conditions, CrashPoint, Fault, MILLIS, SECONDS, Simulation, Stop};
 use simulator::{AnyValue, InterfaceEvent};
 use store::etcd::{Command, Put, Query, Reply};
-use store::{Indication, KEPT_WEIGHT, Operation, Request};
 
 use super::run::{Costs, Run, TIMEOUT, VALUE_SIZE};
 

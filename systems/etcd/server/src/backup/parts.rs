@@ -1,6 +1,6 @@
 //! Reads backups of format 1: the parts of the state, each after its length, then a length of 0.
 
-use store::Machine;
+use replica::Machine;
 use store::etcd::Etcd;
 
 use super::source::Source;

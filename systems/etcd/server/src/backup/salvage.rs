@@ -8,9 +8,8 @@ use node::Protocol;
 use node::log::{self, Identity, Log};
 use protocols_order::raft::{self, Raft};
 use protocols_order::zab::{self, Zab};
-use replica::seat;
+use replica::{Command, Record, Replica, seat};
 use store::etcd::{self, Etcd};
-use store::{Command, Record, Replica};
 
 use crate::format_1;
 use crate::replay::apply;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use model::Random;
+use replica::Machine;
 use sha2::{Digest, Sha256};
-use store::Machine;
 use store::etcd::{
     AuthChange, Command, Compact, DeleteRange, Keys, LeaseCommand, Operation, Permission, Put, Txn,
 };

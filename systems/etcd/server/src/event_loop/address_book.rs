@@ -9,7 +9,7 @@ use std::{fs, io};
 use model::NodeId;
 use node::Address;
 use node::Url;
-use store::Directory;
+use replica::Directory;
 
 use crate::place::Place;
 use crate::urls::Urls;

@@ -2,7 +2,7 @@
 
 use model::NodeId;
 use node::Address;
-use store::Member;
+use replica::Member;
 
 use super::address_book::AddressBook;
 use crate::config::Config;

@@ -3,9 +3,8 @@
 use model::NodeId;
 use node::event_loop::Routes;
 use node::{Resolver, Url};
-use replica::Setup;
+use replica::{Member, Setup};
 use served::Peer;
-use store::Member;
 
 use super::address_book::AddressBook;
 use crate::config::Config;

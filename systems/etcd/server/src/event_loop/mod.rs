@@ -16,8 +16,7 @@ use model::{Host, NodeId};
 use node::ELECTION_TIMEOUT;
 use node::event_loop::Network;
 pub use node::{Trace, encode, one_per_frame};
-use replica::{Membership, Setup, seat};
-use store::{Machine, Operation, Replica};
+use replica::{Machine, Membership, Operation, Replica, Setup, seat};
 
 use crate::error::Error;
 use crate::event::NodeEvent;
@@ -41,7 +40,7 @@ pub type ClientQueue<M> = RequestQueue<ClientOperation<M>, <M as Machine>::Reply
 type Observe<M> = Box<dyn Fn(&M) + Send>;
 
 /// A running node: a replica with its log, peers, timers and clients.
-pub struct EventLoop<O: Order<Command = store::Command<M::Command>>, M: Machine> {
+pub struct EventLoop<O: Order<Command = replica::Command<M::Command>>, M: Machine> {
     network: Network<ClientOperation<M>, M::Reply>,
     host: Host<Membership<O, M>>,
     log: Log,
@@ -54,7 +53,7 @@ pub struct EventLoop<O: Order<Command = store::Command<M::Command>>, M: Machine>
 impl<M, O> EventLoop<O, M>
 where
     M: Machine<Command: Send, Query: Send, Reply: Send, Part: Send> + Send,
-    O: Order<Command = store::Command<M::Command>, Record: Send, Base: Send>,
+    O: Order<Command = replica::Command<M::Command>, Record: Send, Base: Send>,
 {
     /// Creates the event loop of a node whose replica has recovered from `log`. Its clock and its
     /// first timers count from `start`.

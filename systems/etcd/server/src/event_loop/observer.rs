@@ -7,8 +7,7 @@ use model::order::Order;
 use model::{NodeId, NodeSet};
 use node::peers::Question;
 use node::{Event, Observer};
-use replica::Membership;
-use store::{Directory, Machine, Operation};
+use replica::{Directory, Machine, Membership, Operation};
 
 use super::address_book::AddressBook;
 use crate::config::Config;
@@ -64,7 +63,7 @@ impl<F, M, O> Observer<Membership<O, M>> for StoreObserver<F>
 where
     F: Fn(&M) + Send,
     M: Machine<Command: Send, Query: Send, Reply: Send, Part: Send> + Send,
-    O: Order<Command = store::Command<M::Command>, Record: Send, Base: Send>,
+    O: Order<Command = replica::Command<M::Command>, Record: Send, Base: Send>,
 {
     fn report(&mut self, event: Event) {
         _ = self.events.send(event.into()); // The receiver may be gone.

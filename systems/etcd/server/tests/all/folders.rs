@@ -56,12 +56,11 @@ fn serve_over(
     let [clients, peers] = [ports::reserve_address(), ports::reserve_address()];
     let members = vec![Addresses { clients: clients.into(), peers: peers.into() }];
     let usual = Config::founder(NodeId(0), IDENTITY.cluster, members, data.into());
-    let config = Config { checkpoint_bytes: 4096, ..usual };
+    let config = Config { checkpoint_bytes: 4096, order, ..usual };
     let mut options = Options::default();
     options.wal_folder = wal.map(Into::into);
-    options.order = Some(order);
     let ((stop, stopped), (sender, events)) = (oneshot::channel::<()>(), mpsc::channel());
-    let run = move || server::serve_with(config, options, sender, async { _ = stopped.await });
+    let run = move || server::serve(config, options, sender, async { _ = stopped.await });
     let node = thread::spawn(run);
     let mut content = String::new();
     if events.iter().any(|event| matches!(event, NodeEvent::Ready)) {
@@ -174,7 +173,7 @@ fn a_record_that_contradicts_the_log_is_an_error() {
     ] {
         let data = tempfile::tempdir().unwrap();
         let (mut log, _) = Log::open_with(data.path(), IDENTITY, 4096, |_| Ok(())).unwrap();
-        let frame = vec![store::Record::<_, (), ()>::Order(record)];
+        let frame = vec![replica::Record::<_, (), ()>::Order(record)];
         log.append(|buffer| server::event_loop::encode(&frame, buffer)).unwrap();
         log.write().and_then(|()| log.sync()).unwrap();
         drop(log);

@@ -12,11 +12,11 @@ use model::{NodeId, NodeSet, Process};
 use protocols_order::raft::Record as OrderRecord;
 use protocols_order::raft::{Base, Content, Entry, Members, Position, Raft, Setup};
 use protocols_order::zab::{self, History, Zab, Zxid};
+use replica::{Command as Ordered, Member, MemberChange, Origin, Record, Replica};
 use server::event_loop::encode;
 use server::log::{Identity, Log};
 use server::{OrderProtocol, StoreOrder};
 use store::etcd::{Command, Compact, DeleteRange, Etcd, Keys, LeaseCommand, Part, Put, Txn};
-use store::{Command as Ordered, Member, MemberChange, Origin, Record, Replica};
 
 /// The versions of the format, the current one last, each with the number of frames of
 /// [`records`] that it has.

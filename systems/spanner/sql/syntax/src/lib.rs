@@ -38,8 +38,7 @@ pub use lexer::{Template, mask_constants, normalize_statements, template};
 pub use outputs::{Output, select_lists};
 pub use parser::{
     MAX_DEPTH, parse, parse_among, parse_bare_types, parse_expression, parse_name, parse_signature,
-    parse_strictly, parse_type, parse_type_among, parse_user_type, parse_with_types, qualify_types,
-    token_length,
+    parse_strictly, parse_type, parse_type_among, parse_with_types, qualify_types, token_length,
 };
 pub use procedural::{Heading, Returned, condition_state, parse_procedural, parse_sql_body};
 pub use types::is_built_in_type;

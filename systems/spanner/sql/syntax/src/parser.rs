@@ -118,11 +118,6 @@ pub fn parse_bare_types(text: &str) -> Result<Vec<Type>> {
     whole(text, |parser| parser.type_name().map(|_| std::mem::take(&mut parser.bare_types)))
 }
 
-/// Parses the name of a type. Returns `None` if that is built in.
-pub fn parse_user_type(text: &str) -> Result<Option<UserType>> {
-    parse_type_among(text, &[])
-}
-
 /// Parses the name of a type. Returns `None` if that is built in, and none of the hidden ones.
 pub fn parse_type_among(text: &str, hidden: &[Type]) -> Result<Option<UserType>> {
     whole(text, |parser| {

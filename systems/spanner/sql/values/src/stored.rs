@@ -75,16 +75,6 @@ pub fn decode_row(
     decode_columns(bytes, is_needed, row).map(drop)
 }
 
-/// Works like [`decode_row`] on a row that has earlier values. A needed column that the stored row
-/// lacks becomes NULL.
-pub fn decode_over_row(
-    bytes: &[u8],
-    is_needed: impl Fn(usize) -> bool,
-    row: &mut [Value],
-) -> Result<()> {
-    decode_row_or(bytes, is_needed, |_| Value::Null, row)
-}
-
 /// Decodes the needed columns into their places, and leaves the others as they are. A needed column
 /// that the stored row lacks gets its `missing` value.
 #[inline]

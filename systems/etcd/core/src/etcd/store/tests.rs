@@ -3,9 +3,9 @@
 use alloc::collections::BTreeSet;
 
 use bytes::Bytes;
+use replica::Machine;
 
 use super::*;
-use crate::Machine;
 use crate::etcd::change_list::ChangeList;
 use crate::etcd::{Command, Compact, Etcd, Operation, Reply, Txn};
 

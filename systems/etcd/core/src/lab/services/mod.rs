@@ -20,13 +20,13 @@ use interface::{Call, Request, StreamRequest};
 use model::{NodeId, NodeSet, Random};
 pub use node::ServiceNode;
 use protocols_order::raft::Raft;
+use replica::{KEPT_WEIGHT, Limits, Replica};
 use simulator::timed::SECONDS;
 use simulator::{Scale, SystemModel};
 
 use crate::etcd::{Etcd, Keys};
 use crate::lab::store::setup;
 use crate::services::{BatchLimits, Watch};
-use crate::{KEPT_WEIGHT, Limits, Replica};
 
 /// The family of stores with watch streams and locks.
 pub struct Services;

@@ -7,6 +7,7 @@ use std::mem;
 use std::time::Duration;
 
 use model::{Epoch, Mark, NodeId, Out, Process, Protocol, named};
+use replica::{Machine, Operation};
 use serde::{Deserialize, Serialize};
 
 use super::connections::{Connections, Window};
@@ -16,7 +17,6 @@ use crate::lab::store::ServedStore;
 use crate::services::{
     self, BatchLimits, Candidate, Dispatcher, Observer, Step, StreamId, Watch, proclaim, resign,
 };
-use crate::{Machine, Operation};
 
 /// The streams of calls have numbers from here on, above those of clients.
 const OWN_STREAMS: StreamId = 1 << 48;
@@ -126,8 +126,8 @@ impl ServiceNode {
         self.follow_state(out);
         for indication in indications {
             match indication {
-                crate::Indication::Reply { id, reply } => self.answer(id, Some(reply), out),
-                crate::Indication::Unknown { id } => self.answer(id, None, out),
+                replica::Indication::Reply { id, reply } => self.answer(id, Some(reply), out),
+                replica::Indication::Unknown { id } => self.answer(id, None, out),
                 _ => {}
             }
         }
@@ -383,7 +383,7 @@ impl ServiceNode {
     }
 
     fn execute(&mut self, id: u64, operation: Operation<Command, Query>, out: &mut Out<Self>) {
-        let request = crate::Request::Execute { id, operation };
+        let request = replica::Request::Execute { id, operation };
         self.with_replica(out, |replica, out| replica.request(request, out));
     }
 }

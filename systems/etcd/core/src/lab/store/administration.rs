@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use ::model::{NodeId, Random};
 use exhibit::parameters;
+use replica::{Machine, Member, MemberChange};
 
 use super::compared::Compared;
 use super::grammar::{Focus, Grammar};
 use crate::etcd::{AuthChange, Command, Permission, ROOT};
-use crate::{Machine, Member, MemberChange};
 
 /// The names of users, and of roles.
 const NAMES: &[&str] = &[ROOT, ROOT, "ann", "bob", ""];

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ::model::{NodeId, NodeSet, Random};
+use replica::{Indication, Operation, Request};
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Plan, Probes, Workload, operation_random,
 };
@@ -14,7 +15,6 @@ use super::history::History;
 use super::membership::Administrator;
 use super::record::revision_of;
 use crate::etcd::{Command, Query, Reply};
-use crate::{Indication, Operation, Request};
 
 /// The time after which a client gives up, in virtual nanoseconds. The server uses the same.
 const REQUEST_TIMEOUT: u64 = 7_000_000_000;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use ::model::Fingerprint;
 use bytes::Bytes;
+use replica::Machine;
 use serde::{Deserialize, Serialize};
 
 use super::observed::{self, PART_SIZE};
 use super::reference::Reference;
 use super::{estimates, validity};
-use crate::Machine;
 use crate::etcd::{self, Command, Etcd, Query, Reply};
 
 /// The fingerprint covers the complete state of the machine after this many commands, because that

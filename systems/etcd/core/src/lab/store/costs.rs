@@ -3,10 +3,10 @@
 use bytes::Bytes;
 use exhibit::theory::Measure;
 use replica::lab::Delays;
+use replica::{Operation, Request};
 use simulator::{AnySubject, AnyValue};
 
 use crate::etcd::{Command, Keys, Put, Query, Range};
-use crate::{Operation, Request};
 
 const KEY: Bytes = Bytes::from_static(b"a");
 

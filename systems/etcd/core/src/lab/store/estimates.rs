@@ -2,9 +2,10 @@
 
 use std::fmt::Display;
 
+use replica::Machine;
+
 use super::grammar::KEYS;
 use super::reference::Reference;
-use crate::Machine;
 use crate::etcd::{
     Command, Etcd, KeyValue, Keys, LeaseCommand, Operand, Operation, OperationReply, Query, Reply,
     Txn,

@@ -2,8 +2,8 @@
 
 use ::model::Random;
 use bytes::Bytes;
+use replica::Operation as StoreOperation;
 
-use crate::Operation as StoreOperation;
 use crate::etcd::{
     Command, Compact, Compare, DeleteRange, Keys, LeaseCommand, Operand, Operation, Put, Query,
     Range, Relation, SortOrder, SortTarget, Txn,

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use ::model::NodeId;
 use bytes::Bytes;
+use replica::{Indication, Operation, Request};
 use simulator::{HistoryVerdict, InterfaceEvent};
 
 use super::estimates::plain;
 use super::record::Record;
 use super::{StoreRequest, judge};
 use crate::etcd::{Command, Error, LeaseCommand, Query, Reply};
-use crate::{Indication, Operation, Request};
 
 /// The time of a lease that does not expire during a run, in seconds.
 pub(super) const LONG_TTL: i64 = 3600;

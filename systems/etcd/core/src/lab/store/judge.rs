@@ -9,11 +9,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use replica::Operation;
 use simulator::HistoryVerdict;
 
 use super::record::Record;
 use super::reference::Reference;
-use crate::Operation;
 use crate::etcd::{Command, Error, KeyValue, LeaseReply, OperationReply, Query, Reply};
 
 /// The maximum number of states that the search visits. Without going back, it visits one for each

@@ -1,9 +1,8 @@
 //! A naive model of the store's directory of members: a list of all that there ever were.
 
 use model::{NodeId, NodeSet};
+use replica::{Directory, Member, MemberChange, MemberError};
 use serde::{Deserialize, Serialize};
-
-use crate::{Directory, Member, MemberChange, MemberError};
 
 /// The members, each at the index of its number. A removed one leaves an empty place.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]

@@ -3,10 +3,10 @@
 use ::model::{NodeId, NodeSet, Random};
 use exhibit::parameters;
 use protocols_order::lab::draw_change;
+use replica::Request;
 use simulator::{DrawRequest, Plan, Probes};
 
 use super::StoreRequest;
-use crate::Request;
 
 parameters! {
     /// Whether members change.

@@ -38,16 +38,16 @@ use protocols_order::lab::RaftLimits;
 use protocols_order::raft::{Mutant, Raft, Setup};
 pub use reference::Reference;
 use replica::lab::ExhibitedMachine;
+use replica::{
+    COMMANDS_AT_ONCE, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, KEPT_WEIGHT, Limits,
+    MAX_OPEN_BATCHES, Machine, Operation, RETRY_INTERVAL, Replica, ReplicaMutant, Request,
+};
 pub use servers::StoreServers;
 use simulator::{Faults, SystemModel};
 
 use crate::etcd::{
     self, COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, Etcd, Keys, Put,
     QUICK_VERSIONS, Query, Range, ScanSteps, Steps,
-};
-use crate::{
-    COMMANDS_AT_ONCE, Command, FORWARD_WEIGHT, ITEMS_AT_ONCE, KEPT_WEIGHT, Limits,
-    MAX_OPEN_BATCHES, Machine, Operation, RETRY_INTERVAL, Replica, ReplicaMutant, Request,
 };
 
 /// The served replica, with a machine that compares every reply with that of a naive model.

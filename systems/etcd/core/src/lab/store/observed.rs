@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use replica::Machine;
 
 use super::reference::Reference;
 use super::validity;
-use crate::Machine;
 use crate::etcd::{
     COMPACTED_AT_ONCE, Command, Compact, DeleteRange, Etcd, KeyValue, Keys, LeaseCommand, Put,
     Query, ROOT, Range, Reply, Txn, nested_limit,

@@ -4,7 +4,8 @@ use std::fmt::{self, Display};
 
 use ::model::NodeId;
 
-use crate::Operation;
+use replica::Operation;
+
 use crate::etcd::{Command, DeleteRangeReply, LeaseCommand, OperationReply, Query, Reply};
 
 /// A request, with its reply if it has one. Without a reply, an update may take effect at any time,

@@ -4,13 +4,13 @@ use ::model::{NodeId, NodeSet, Random, named};
 use bytes::Bytes;
 use exhibit::{Card, Pinned};
 use protocols_order::raft::{Leases, Raft, Setup};
+use replica::Operation;
 use replica::lab::servers::{Application, ClientEvent};
 use simulator::{HistoryVerdict, Workload};
 
 use super::clients::StoreClients;
 use super::grammar::Grammar;
 use super::{Ordered, setup};
-use crate::Operation;
 use crate::etcd::{Command, Etcd, Keys, Query, Range};
 
 /// The etcd machine over Raft, as it is served.

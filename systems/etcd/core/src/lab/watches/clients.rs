@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use model::{NodeId, NodeSet, Random};
+use replica::Operation;
 use simulator::timed::{MILLIS, SECONDS};
 use simulator::{
     Clients, DrawRequest, HistoryVerdict, InterfaceEvent, Plan, Probes, Workload, operation_random,
 };
 
 use super::READER;
-use crate::Operation;
 use crate::etcd::{
     Command, Compact, DeleteRange, KeyValue, Keys, LeaseCommand, Operation as TxnOperation, Put,
     ROOT, Reply, Txn,
@@ -116,7 +116,7 @@ impl Run {
 
     fn update(&mut self, node: NodeId, command: Command) -> u64 {
         let id = self.next_id();
-        let request = crate::Request::Execute { id, operation: Operation::Update(command) };
+        let request = replica::Request::Execute { id, operation: Operation::Update(command) };
         self.queue.push_back((node, Request::Store(request)));
         id
     }
@@ -283,7 +283,7 @@ impl Clients<Request, Indication> for Run {
         match event {
             InterfaceEvent::Indication(
                 _,
-                Indication::Store(crate::Indication::Reply { id, reply }),
+                Indication::Store(replica::Indication::Reply { id, reply }),
             ) => {
                 self.note_reply(now, id, &reply);
             }

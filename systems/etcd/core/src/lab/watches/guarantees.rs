@@ -7,10 +7,10 @@ use std::ops::Bound;
 use bytes::Bytes;
 use model::{NodeId, NodeSet};
 use monitors::Monitor;
+use replica::{Indication as StoreIndication, Operation, Request as StoreRequest};
 
 use crate::etcd::{Command, Keys, Operation as TxnOperation, ROOT, Reply};
 use crate::watched::{Indication, Request};
-use crate::{Indication as StoreIndication, Operation, Request as StoreRequest};
 
 const ORDERED: &str = "Ordered: events are in the order of their revisions.";
 const UNIQUE: &str = "Unique: a watcher never receives an event twice.";

@@ -13,12 +13,12 @@ pub use guarantees::WatchGuarantees;
 use model::{NodeId, NodeSet, Process, Random};
 use protocols_order::lab::RaftLimits;
 use protocols_order::raft::Raft;
+use replica::{KEPT_WEIGHT, Limits, Machine, Operation, Replica};
 use simulator::{Clocks, SystemModel};
 
 use crate::etcd::{AuthChange, Command, Etcd, Keys, Permission, Put, ROOT};
 use crate::lab::store::{Ordered, setup};
 use crate::watched::{EVENTS_AT_ONCE, Indication, Request, WatchedStore};
-use crate::{KEPT_WEIGHT, Limits, Machine, Operation, Replica};
 
 /// The served store with watchers.
 pub type Watched = WatchedStore<Raft<Ordered>>;
@@ -58,7 +58,10 @@ where
 
 fn put(id: u64, key: &'static str) -> Request {
     let put = Put::new(key.into(), id.to_string().into());
-    Request::Store(crate::Request::Execute { id, operation: Operation::Update(Command::Put(put)) })
+    Request::Store(replica::Request::Execute {
+        id,
+        operation: Operation::Update(Command::Put(put)),
+    })
 }
 
 parameters! {

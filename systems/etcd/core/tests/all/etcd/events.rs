@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use store::Directory;
+use replica::Directory;
 
 use super::*;
 

@@ -4,7 +4,7 @@ mod events;
 mod upgrade;
 
 use bytes::Bytes;
-use store::Machine;
+use replica::Machine;
 use store::etcd::*;
 
 fn bytes(text: &'static str) -> Bytes {
@@ -573,7 +573,8 @@ fn a_story_names_the_urls_and_roles_of_its_members() {
     let found = "found a cluster of 2 [voter x] [learner y]";
     assert_eq!(refusals(&[found, "promote learner n1", "add member z"]), [false; 2]);
     assert_eq!(refusals(&[found, "promote learner n0", "add member y"]), [true; 2]);
-    let member = store::Member { name: "a".into(), peers: vec!["z".into()], ..Default::default() };
-    let publish = Command::Member(store::MemberChange::Publish(model::NodeId(1), member));
+    let member =
+        replica::Member { name: "a".into(), peers: vec!["z".into()], ..Default::default() };
+    let publish = Command::Member(replica::MemberChange::Publish(model::NodeId(1), member));
     assert_eq!(publish.to_string(), "publish n1 as a at z");
 }

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use model::{Choices, Driver, Event, Host, Moment, NodeId, NodeSet, Out, Process, Random};
 use protocols_bft::{Agreement, HotStuff, Node, Pbft, Setup};
+use replica::{Limits, Member, MemberChange, Record, Replica, Request};
 use signatures::{Keys as NodeKeys, Scheme};
 use store::byzantine::{Ordered, distrusting, setup};
-use store::{Limits, Member, MemberChange, Record, Replica, Request};
 
 use super::events::{events, is_used_by_earlier_releases};
 use super::*;
@@ -131,7 +131,7 @@ impl<A: Agreement<Command = Ordered>, M: Store> Cluster<Replica<Node<A>, M>> {
     /// Executes a command that changes the keys or the members, on all running nodes.
     fn execute(&mut self, node: NodeId, command: Command) {
         let before = self.progress(node);
-        let operation = store::Operation::Update(command);
+        let operation = replica::Operation::Update(command);
         self.step(node, Event::Request(Request::Execute { id: before, operation }));
         assert!(self.run_until(|replica| progress(replica.machine()) > before));
     }

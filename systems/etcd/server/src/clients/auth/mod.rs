@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::etcd::Error;
-use store::Operation;
+use replica::Operation;
 use store::etcd::{Auth, AuthError, Command, Error as StoreError, Etcd, Keys, Query, ROOT, Reply};
 use tokio::time::timeout;
 use tonic::codegen::http::header::AUTHORIZATION;

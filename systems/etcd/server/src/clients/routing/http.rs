@@ -160,7 +160,7 @@ async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<
             Err(status) => failure(&status),
         },
         (&Method::GET, "/console/watchers") => {
-            match service.watched_keys_for(request.headers()).await {
+            match service.watched_keys(request.headers()).await {
                 Ok(keys) => json(StatusCode::OK, &keys),
                 Err(status) => failure(&status),
             }

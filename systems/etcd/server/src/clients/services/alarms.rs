@@ -11,7 +11,7 @@ use api::etcd::Error;
 use api::etcd::etcdserverpb::alarm_request::AlarmAction;
 use api::etcd::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use model::NodeId;
-use store::MemberChange;
+use replica::MemberChange;
 use store::etcd::{Alarm, AlarmKind, Command, Reply};
 use tokio::time::{sleep, timeout};
 use tonic::Status;

@@ -30,7 +30,7 @@ pub fn checksum(state: &Etcd, until: i64) -> Result<u32, Error> {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use store::Machine;
+    use replica::Machine;
     use store::etcd::{Command, Compact, DeleteRange, Keys, LeaseCommand, Operation, Put, Txn};
 
     use super::*;

@@ -12,9 +12,8 @@ use api::etcd::etcdserverpb::{
 use model::NodeId;
 use node::Address;
 use replica::joiner::{Admission, Denial, MemberCall};
-use replica::{JoinerMutant, seat};
+use replica::{JoinerMutant, MemberChange, MemberError, seat};
 use store::etcd::{Command, Reply, client_urls};
-use store::{MemberChange, MemberError};
 use tonic::{Request, Response, Status};
 
 use crate::clients::shared::EtcdService;
@@ -41,7 +40,7 @@ impl Cluster for EtcdService {
         if is_learner && self.options.max_learners.is_some() {
             self.revision().await?; // The count must include the learners added through others.
         }
-        let member = store::Member { peers, is_learner, ..store::Member::default() };
+        let member = replica::Member { peers, is_learner, ..replica::Member::default() };
         self.admit(&MemberCall::Add(member.clone())).await?;
         let node = self.change_members(MemberChange::Add(member)).await?;
         let (header, members) = self.members().await?;
@@ -151,7 +150,7 @@ impl EtcdService {
     async fn progress_of(
         &self,
         node: NodeId,
-        member: &store::Member,
+        member: &replica::Member,
     ) -> Result<Option<u64>, Status> {
         if let Some(applied) = self.applied_slot_of(node).await {
             return Ok(Some(applied));

@@ -10,8 +10,8 @@
 
 use api::etcd::etcdserverpb::{HashKvRequest, HashKvResponse};
 use model::NodeId;
+use replica::{Member, MemberChange};
 use store::etcd::{Command, Etcd};
-use store::{Member, MemberChange};
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 use tracing::error;

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use api::etcd::{Error, Method};
 use bytes::Bytes;
+use replica::Operation;
 use sha2::{Digest, Sha256};
-use store::Operation;
 use store::etcd::{Command, Error as StoreError, Etcd, Reply};
 use tokio::time::timeout;
 use tonic::Status;

@@ -12,7 +12,7 @@ use api::etcd::etcdserverpb::{
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use futures_util::{Stream, StreamExt};
-use store::Operation;
+use replica::Operation;
 use store::etcd::{Command, LeaseCommand, LeaseReply, Query, Reply};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tonic::codegen::tokio_stream::wrappers::ReceiverStream;

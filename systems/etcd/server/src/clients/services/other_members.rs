@@ -5,7 +5,7 @@ use std::time::Duration;
 use api::etcd::Error;
 use model::NodeId;
 use node::Address;
-use store::Member;
+use replica::Member;
 use tonic::Status;
 use tonic::transport::Channel;
 

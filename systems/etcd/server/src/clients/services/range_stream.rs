@@ -11,7 +11,7 @@ use api::etcd::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse};
 use api::etcd::{Error, key_value, mvccpb};
 use futures_util::Stream;
 use prost::Message;
-use store::Machine;
+use replica::Machine;
 use store::etcd::{Etcd, Keys, Query, Range, Reply, SortOrder, SortTarget};
 use tonic::{Request, Status};
 

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use api::etcd::{self, Error, Header};
 use node::admin::{History, Load, Sample, SurveyCache, Totals};
 use replica::journal::Capture;
+use replica::{Machine, Operation};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
-use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
 use tracing::warn;
 
@@ -109,7 +109,7 @@ impl EtcdService {
 
     /// Returns the protocol that orders the commands.
     pub(crate) fn order(&self) -> StoreOrder {
-        self.config.chosen_order(&self.options)
+        self.config.order
     }
 
     /// Returns the range of times without progress after which a node calls for a new leader.

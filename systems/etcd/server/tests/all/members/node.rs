@@ -15,7 +15,7 @@ use api::etcd::etcdserverpb::{
     StatusRequest,
 };
 use model::{NodeId, NodeSet};
-use server::{Addresses, Config, Error, Listen, NodeEvent, Tls};
+use server::{Addresses, Config, Error, Listen, NodeEvent, Options, Tls};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tonic::transport::Channel;
@@ -40,7 +40,7 @@ impl Node {
         let own = config.own_addresses().expect("It is a member.").clone();
         let (data, tls) = (config.data.clone(), config.tls.clone());
         let thread = thread::spawn(move || {
-            server::serve(config, sender, async {
+            server::serve(config, Options::default(), sender, async {
                 let _ = stopped.await;
             })
         });

@@ -46,7 +46,7 @@ impl Node {
             let ((stop, stopped), (sender, events)) = (oneshot::channel(), mpsc::channel());
             let thread = thread::spawn(move || {
                 let stopped = async { _ = stopped.await };
-                server::serve_with(config, options, sender, stopped).expect("The node runs.");
+                server::serve(config, options, sender, stopped).expect("The node runs.");
             });
             let address = members[usize::from(node)].clients.to_string();
             (Node { address, tls, running: Some((stop, thread)), _data: data }, events)

@@ -57,7 +57,7 @@ impl Node {
         let (stop, stopped) = oneshot::channel::<()>();
         let (sender, events) = mpsc::channel();
         let thread = thread::spawn(move || {
-            server::serve_with(config, options, sender, async { _ = stopped.await }).unwrap();
+            server::serve(config, options, sender, async { _ = stopped.await }).unwrap();
         });
         let address = events.iter().find_map(|event| match event {
             NodeEvent::Listening { clients, .. } => Some(clients),

@@ -14,8 +14,8 @@ use node::admin::{
     self, Cluster, Contact, Description, Finding, MemberState, NodeReport, Profile, Severity,
     Window,
 };
+use replica::Member;
 use serde_json::{Value, json};
-use store::Member;
 use store::etcd::{Alarm, AlarmKind, client_urls};
 use tokio::task::JoinSet;
 use tokio::time::timeout;

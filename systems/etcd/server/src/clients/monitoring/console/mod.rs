@@ -14,8 +14,8 @@ use api::etcd::gateway::Route;
 use model::NodeId;
 use node::Address;
 use node::admin::{self, millis};
+use replica::Member;
 use serde_json::{Value, json};
-use store::Member;
 use store::etcd::client_urls;
 use tokio::task::JoinSet;
 use tonic::codegen::http::HeaderMap;
@@ -106,21 +106,8 @@ impl EtcdService {
         })
     }
 
-    /// Returns the keys that clients watch at this node.
-    ///
-    /// # Errors
-    /// Fails unless the user of the token may do everything.
-    #[deprecated = "use the console's route"]
-    pub async fn watched_keys(&self, token: Option<&str>) -> Result<Value, Status> {
-        let mut headers = HeaderMap::new();
-        if let Some(token) = token.and_then(|token| token.parse().ok()) {
-            headers.insert("token", token);
-        }
-        self.watched_keys_for(&headers).await
-    }
-
     /// Returns the keys that clients watch at this node, if the headers authorize that.
-    pub(crate) async fn watched_keys_for(&self, headers: &HeaderMap) -> Result<Value, Status> {
+    pub(crate) async fn watched_keys(&self, headers: &HeaderMap) -> Result<Value, Status> {
         self.check_root(&request(headers))?;
         let list = self.watches.list().await.into_iter();
         let list = list.map(|keys| json!([keys.keys.to_string(), keys.watchers, keys.lagging]));

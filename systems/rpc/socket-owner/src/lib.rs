@@ -1,3 +1,0 @@
-//! The released path of [`net::socket_owner`].
-
-pub use net::socket_owner::{find, find_udp};
