@@ -25,14 +25,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let scratch = env::temp_dir().join(format!("synod-generate-{}", std::process::id()));
     fs::create_dir_all(&scratch)?;
 
-    let names = [
-        "auth.proto",
-        "mvcc.proto",
-        "rpc.proto",
-        "lock.proto",
-        "election.proto",
-        "health.proto",
-    ];
+    let names =
+        ["auth.proto", "mvcc.proto", "rpc.proto", "lock.proto", "election.proto", "health.proto"];
     let files = protox::compile(names, [api.join("proto")])?;
     let descriptors = files.encode_to_vec();
     tonic_prost_build::configure()
@@ -58,7 +52,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "grpc.health.v1.rs",
     ];
     for package in packages {
-        let generated = HEADER.to_string() + &fs::read_to_string(scratch.join(package))?;
+        let code = fs::read_to_string(scratch.join(package))?;
+        let generated = HEADER.to_string() + &without_servers(&code);
         let committed = api.join("src/etcd/generated").join(package);
         if only_check && fs::read_to_string(&committed)? != generated {
             outdated.push(package);
@@ -71,4 +66,23 @@ fn main() -> Result<(), Box<dyn Error>> {
         true => Ok(()),
         false => Err(format!("out of date: {}", outdated.join(", ")).into()),
     }
+}
+
+/// Returns the code without tonic's servers, because etcd routes its requests itself. The trait and
+/// the name of each service stay. tonic has no setting that generates only those.
+fn without_servers(code: &str) -> String {
+    const SERVER: &str = "    #[derive(Debug)]\n    pub struct ";
+    const NAME: &str = "    /// Generated gRPC service name\n";
+    const NAMED_SERVICE: &str = "    impl<T> tonic::server::NamedService";
+
+    let mut kept = String::new();
+    let mut rest = code;
+    while let Some((before, server)) = rest.split_once(SERVER) {
+        let (_, name) = server.split_once(NAME).expect("The name follows the server.");
+        let (name, last) = name.split_once(NAMED_SERVICE).expect("An impl follows the name.");
+        let (_, after) = last.split_once("\n    }\n").expect("The impl ends.");
+        kept.extend([before, NAME, name]);
+        rest = after;
+    }
+    kept + rest
 }
