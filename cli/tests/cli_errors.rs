@@ -142,7 +142,8 @@ fn invalid_arguments_are_rejected_before_any_work() {
 fn the_flags_of_kubeadm_are_accepted() {
     let folder = tempfile::tempdir().expect("A folder can be created.");
     let file = path(folder.path(), "etcd.toml");
-    let files = server::TlsFiles::self_signed(&folder.path().join("pki"), vec!["127.0.0.1".into()]);
+    let files =
+        node::tls::TlsFiles::self_signed(&folder.path().join("pki"), vec!["127.0.0.1".into()]);
     let files = files.expect("A certificate can be made.");
     let (certificate, key) = (files.certificate.display(), files.key.display());
     let (data, clients) = (path(folder.path(), "etcd"), testkit::free_ports(1));

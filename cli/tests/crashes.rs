@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use chaos::store::{History, WorkloadConfig, check, read_everything};
 use model::NodeSet;
-use server::log::damage;
+use node::log::damage;
 use testkit::DEADLINE;
 
 use crate::cluster::{CLIENT_TIMEOUT, Cluster, run_until_exit};

@@ -8,7 +8,7 @@ mod flag_file;
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let Ok(text) = std::str::from_utf8(input) else { return };
     let _ = flag_file::parse(text);
-    if let Some(address) = server::Address::from_url(text) {
+    if let Some(address) = node::Address::from_url(text) {
         assert_eq!(address.to_string().parse(), Ok(address));
     }
     let _ = server::parse_duration(text);

@@ -7,9 +7,9 @@ use rustix::io::Errno;
 
 use super::format::{Identity, MAX_FRAME};
 
-/// An error of the log. `I` names the owner of a log.
+/// An error of the log.
 #[derive(Debug)]
-pub enum LogError<I = Identity> {
+pub enum LogError {
     /// The operating system reported an error.
     Io {
         /// The attempted action, such as "write".
@@ -29,9 +29,9 @@ pub enum LogError<I = Identity> {
         /// The segment whose header names the owner.
         file: PathBuf,
         /// The owner of the log.
-        found: I,
+        found: Identity,
         /// The node that tried to open it.
-        expected: I,
+        expected: Identity,
     },
     /// A segment contains bytes that no crash can leave: it was corrupted, overwritten or
     /// truncated.
@@ -73,7 +73,7 @@ pub enum LogError<I = Identity> {
     Poisoned,
 }
 
-impl<I> LogError<I> {
+impl LogError {
     /// Returns whether the disk had no space.
     pub fn is_disk_full(&self) -> bool {
         use io::ErrorKind::{QuotaExceeded, StorageFull};
@@ -96,38 +96,11 @@ impl<I> LogError<I> {
     }
 
     /// Returns the error of a folder or file that is intact, but that this node must not use.
-    pub fn refusal(path: &Path, reason: String) -> LogError<I> {
+    pub fn refusal(path: &Path, reason: String) -> LogError {
         let source = io::Error::new(io::ErrorKind::Unsupported, reason);
         LogError::Io { action: "use", path: path.to_owned(), source }
     }
 
-    /// Returns the same error with other names for owners, as far as `name` has them.
-    pub fn map_owners<J>(self, name: impl Fn(&I) -> Option<J>) -> LogError<J>
-    where
-        I: fmt::Display,
-    {
-        match self {
-            LogError::Io { action, path, source } => LogError::Io { action, path, source },
-            LogError::Locked { dir } => LogError::Locked { dir },
-            LogError::WrongOwner { file, found, expected } => match (name(&found), name(&expected))
-            {
-                (Some(found), Some(expected)) => LogError::WrongOwner { file, found, expected },
-                _ => LogError::refusal(&file, format!("it belongs to {found}")),
-            },
-            LogError::Damaged { file, offset, found, expected } => {
-                LogError::Damaged { file, offset, found, expected }
-            }
-            LogError::Missing { file, evidence } => LogError::Missing { file, evidence },
-            LogError::Rejected { file, offset, sequence, reason } => {
-                LogError::Rejected { file, offset, sequence, reason }
-            }
-            LogError::TooLarge { bytes } => LogError::TooLarge { bytes },
-            LogError::Poisoned => LogError::Poisoned,
-        }
-    }
-}
-
-impl LogError {
     /// Returns the error of a file whose header names another owner.
     pub(super) fn wrong_owner(file: &Path, found: Identity, expected: Identity) -> LogError {
         let (theirs, ours) = (found.engine.system, expected.engine.system);
@@ -152,7 +125,7 @@ impl LogError {
     }
 }
 
-impl<I: fmt::Display> fmt::Display for LogError<I> {
+impl fmt::Display for LogError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             LogError::Io { action, path, source } => {
@@ -201,7 +174,7 @@ impl<I: fmt::Display> fmt::Display for LogError<I> {
     }
 }
 
-impl<I: fmt::Debug + fmt::Display> error::Error for LogError<I> {
+impl error::Error for LogError {
     fn source(&self) -> Option<&(dyn error::Error + 'static)> {
         match self {
             LogError::Io { source, .. } => Some(source),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use commands::failure::Failure;
-use server::{Credentials, Tls};
+use node::tls::{Credentials, Tls};
 
 /// The certificates of a command. With any of them, an address without a scheme has TLS.
 #[derive(Args)]

@@ -7,8 +7,8 @@ use commands::failure::Failure;
 use commands::program::runtime;
 use load::{Cluster, Load, Operation, Pace};
 use measure::Measurement;
+use node::Url;
 use serde_json::json;
-use server::Url;
 use store_client::Access;
 
 use crate::access::ClientTls;

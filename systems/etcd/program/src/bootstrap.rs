@@ -6,7 +6,8 @@ use std::slice;
 
 use clap::{Args, ValueEnum};
 use commands::failure::Failure;
-use server::{Addresses, Applicant, ClaimError, Config, Intent, JoinVia, Place, PlaceError};
+use replica::joiner::Intent;
+use server::{Addresses, Applicant, ClaimError, Config, JoinVia, Place, PlaceError};
 
 use crate::discovery::Discovery;
 use crate::founders::{Founders, NodeList};

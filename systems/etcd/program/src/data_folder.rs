@@ -5,12 +5,14 @@ use std::path::Path;
 use commands::cluster::cluster_file;
 use commands::failure::Failure;
 use commands::name::command;
-use server::{StoreOrder, log};
+use node::log;
+use server::StoreOrder;
+use server::log::check_folder_with;
 
 /// Checks that a folder is new or has a cluster of this version, before any node starts.
 pub fn check_for_up(data: &Path, nodes: u16, order: StoreOrder) -> Result<(), Failure> {
     let fail = |error: log::LogError| Failure::new(error.to_string());
-    log::check_folder_with(data, &up_flags(nodes, order)).map_err(fail)?;
+    check_folder_with(data, &up_flags(nodes, order)).map_err(fail)?;
     if !data.join("cluster.json").exists() && log::exists(data).unwrap_or(false) {
         return Err(Failure::new(format!(
             "{} is the directory of one node: start it with `{} --data {}` and its other \
@@ -21,9 +23,7 @@ pub fn check_for_up(data: &Path, nodes: u16, order: StoreOrder) -> Result<(), Fa
         )));
     }
     let mut folders = (0..nodes).map(|node| data.join(format!("n{node}")));
-    folders
-        .try_for_each(|node| log::check_folder_with(&node, &up_flags(nodes, order)))
-        .map_err(fail)
+    folders.try_for_each(|node| check_folder_with(&node, &up_flags(nodes, order))).map_err(fail)
 }
 
 /// Returns the flags that describe a cluster to `synod up` and to `synod restore`.

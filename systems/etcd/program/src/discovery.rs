@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 
 use clap::Args;
 use commands::failure::Failure;
-use server::{Address, NameServers, Tls};
+use node::tls::Tls;
+use node::{Address, NameServers};
 
 use crate::founders::{NodeList, PeerUrl};
 

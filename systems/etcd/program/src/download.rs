@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use commands::failure::Failure;
 use commands::print::print_notice;
-use server::{Download, Tls};
+use node::tls::Tls;
+use server::Download;
 
 use crate::access::ClientTls;
 

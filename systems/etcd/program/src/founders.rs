@@ -8,8 +8,10 @@ use std::slice;
 use clap::Args;
 use commands::failure::Failure;
 use model::{Fingerprint, NodeId, NodeSet};
-use server::log::quoted;
-use server::{Address, Addresses, Config, Place, Tls, Url};
+use node::log::quoted;
+use node::tls::Tls;
+use node::{Address, Url};
+use server::{Addresses, Config, Place};
 
 /// The name of a node without `--name`.
 const DEFAULT_NAME: &str = "default";

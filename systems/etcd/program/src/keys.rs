@@ -8,8 +8,8 @@ use commands::failure::Failure;
 use commands::name::command;
 use commands::report::Format;
 use model::NodeId;
+use node::log::quoted;
 use serde_json::json;
-use server::log::quoted;
 use server::{NodeKeys, Scheme};
 
 const EXAMPLES: &str = "\

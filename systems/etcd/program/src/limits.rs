@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use api::etcd::Limits;
 use clap::Args;
-use server::{Config, DEFAULT_CHECKPOINT_BYTES, Limits, Retention, parse_duration};
+use server::{Config, DEFAULT_CHECKPOINT_BYTES, Retention, parse_duration};
 
 /// The shortest interval of periodic work. etcd has the same for the progress of watches.
 const MIN_INTERVAL: Duration = Duration::from_millis(100);

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use clap::Args;
-use server::{Address, Addresses, Listen, Location, Url, Urls};
+use node::{Address, Location, Url};
+use server::{Addresses, Listen, Urls};
 
 use crate::founders::Founders;
 

@@ -2,7 +2,8 @@
 
 use commands::failure::Failure;
 use commands::service::membership::start_again;
-use server::{Applicant, Config, Error, Intent, JoinVia, Place};
+use replica::joiner::Intent;
+use server::{Applicant, Config, Error, JoinVia, Place};
 
 /// Returns whether the node can only go on as a new member, which gets everything from the others.
 pub fn has_lost_data(error: &Error) -> bool {

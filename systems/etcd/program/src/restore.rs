@@ -9,8 +9,9 @@ use commands::name::command;
 use commands::print::print_notice;
 use commands::service::membership::parse_cluster;
 use model::NodeId;
-use server::log::quoted;
-use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, Place, StoreOrder, Url};
+use node::Url;
+use node::log::quoted;
+use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, Place, StoreOrder};
 
 use crate::data_folder::{open_cluster_file, up_flags};
 use crate::founders::Founders;
@@ -183,7 +184,7 @@ impl Target {
     /// Returns the number of revisions that the new cluster skips.
     fn bump(&self, origin: Origin) -> u64 {
         self.bump_revision.unwrap_or(match origin {
-            Origin::Backup => server::SKIPPED_REVISIONS.unsigned_abs(),
+            Origin::Backup => store::etcd::SKIPPED_REVISIONS.unsigned_abs(),
             Origin::IdleCluster => 0,
         })
     }

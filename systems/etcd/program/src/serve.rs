@@ -18,9 +18,9 @@ use commands::service::preflight;
 use commands::service::stop::watch_for_stop;
 use commands::service::systemd::{Readiness, Systemd};
 use model::NodeId;
-use server::{
-    Address, Addresses, Config, JoinVia, NodeEvent, NodeKeys, Options, StoreOrder, Tls, Url,
-};
+use node::tls::Tls;
+use node::{Address, Url};
+use server::{Addresses, Config, JoinVia, NodeEvent, NodeKeys, Options, StoreOrder};
 
 use crate::auth_flags::AuthFlags;
 use crate::bootstrap::Bootstrap;
@@ -126,7 +126,7 @@ impl Serve {
         commands::service::open_files::raise();
         let followed = server::follow_moved_segments(&self.data(), &options);
         followed.map_err(|error| Failure::new(error.to_string()))?;
-        if !server::log::exists(&self.data()).unwrap_or(false) {
+        if !node::log::exists(&self.data()).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
         }
         let (sender, events) = mpsc::channel();
@@ -258,7 +258,7 @@ impl Serve {
             ));
         }
         (options.keys, options.lie) = (keys, self.byzantine.lie(self.node));
-        warnings.extend(options.wal_folder.as_deref().and_then(server::private::warning));
+        warnings.extend(options.wal_folder.as_deref().and_then(node::private::warning));
         warnings.extend(self.bootstrap.warning(&self.data()));
         let data = self.data();
         if !self.join.is_empty() && server::has_data(&data) && !server::has_joined(&data) {
@@ -319,8 +319,7 @@ impl Serve {
         let routes = self.route.into_iter().collect();
         let jwt = self.auth.jwt();
         let (uses_leases, order) = (self.leader_leases, self.order);
-        let open =
-            |path| server::Gate::open(path).map_err(|error| commands::file::fail(path, error));
+        let open = |path| node::Gate::open(path).map_err(|error| commands::file::fail(path, error));
         let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
         Ok(self.limits.apply(Config { order, jwt, routes, uses_leases, disk_gate, ..config }))
     }

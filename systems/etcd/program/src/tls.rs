@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{ArgAction, Args};
-use server::{AllowedNames, Ciphers, NodeKeys, TlsFiles, TlsPolicy, TlsVersion};
+use node::tls::{AllowedNames, Ciphers, TlsFiles, TlsPolicy, TlsVersion};
+use server::NodeKeys;
 
 /// The settings of TLS. Certificates and keys are in PEM. A changed file is read again.
 #[derive(Args, Clone)]

@@ -7,8 +7,8 @@ use std::fmt::Write as _;
 use clap::Args;
 use commands::cluster::top;
 use commands::failure::Failure;
+use node::Url;
 use serde_json::Value;
-use server::Url;
 
 use crate::access::ClientTls;
 use console::Console;

@@ -15,7 +15,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use commands::failure::Failure;
-use server::{Address, Addresses, Credentials, Error, NodeKeys, Tls, TlsFiles, Url, Urls};
+use node::tls::{Credentials, Tls, TlsFiles};
+use node::{Address, Url};
+use server::{Addresses, Error, NodeKeys, Urls};
 
 use crate::named::{MemberUrls, Named};
 use crate::tls::{Identity, Side, TlsFlags};
@@ -74,7 +76,7 @@ impl Transport {
     ) -> Result<Transport, Failure> {
         let mut transport = Transport {
             urls: named.urls(own, &[&others.clients[..], &others.peers].concat()),
-            warnings: server::private::warning(data).into_iter().collect(),
+            warnings: node::private::warning(data).into_iter().collect(),
             given: Tls::default(),
             clients: flags.clients().map_err(Failure::new)?,
             peers: keys
@@ -120,7 +122,7 @@ impl Transport {
             let folder = self.data.join("tls").join(folder);
             let files = TlsFiles::self_signed_for(&folder, hosts(&urls.concat()), years);
             let made = files.and_then(|files| Credentials::load_with(files, side.policy.clone()));
-            made.map(|credentials| Some(Arc::new(credentials))).map_err(fail)
+            made.map(|credentials| Some(Arc::new(credentials))).map_err(|error| fail(error.into()))
         };
         let Urls { advertise_clients, listen_clients, advertise_peers, listen_peers, .. } =
             &self.urls;
@@ -165,7 +167,7 @@ impl Transport {
             return Err(format!("this node's peer address is {own}, so it cannot be {listed}"));
         }
         // A node with data knows its peers from there.
-        let is_new = !server::log::exists(&self.data).unwrap_or(false);
+        let is_new = !node::log::exists(&self.data).unwrap_or(false);
         let mut peers = advertise_peers.iter().chain(others.peers.iter().filter(|_| is_new));
         if let Some(url) = peers.find(|url| url.is_secure() && !self.peers.has_certificate()) {
             return Err(format!(
@@ -286,7 +288,9 @@ fn read(side: &Side) -> Result<Option<Arc<Credentials>>, Failure> {
                 files.certificate.display()
             )));
         }
-        Identity::Files(files) => Credentials::load_with(files.clone(), side.policy.clone()),
+        Identity::Files(files) => {
+            Credentials::load_with(files.clone(), side.policy.clone()).map_err(Error::from)
+        }
         Identity::Pinned(keys) => keys.credentials(side.policy.ciphers.clone()),
         Identity::None | Identity::SelfSigned(_) => return Ok(None),
     };

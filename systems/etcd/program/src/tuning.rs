@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use clap::{ArgAction, Args};
 use commands::failure::Failure;
-use server::{Options, Timing, parse_duration};
+use node::Timing;
+use server::{Options, parse_duration};
 
 /// etcd's usual timers in milliseconds. One of them applies if only the other flag is given.
 const HEARTBEAT_INTERVAL: u64 = 100;

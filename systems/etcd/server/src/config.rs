@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use api::etcd::Limits;
 use model::{NodeId, NodeSet};
-use node::Address;
-use node::Gate;
+use node::tls::{Credentials, Tls};
+use node::{Address, Gate, Timing};
 use replica::Member;
 
 use crate::error::Error;
@@ -17,8 +17,6 @@ use crate::maps::map_of;
 use crate::options::{LIES, Options};
 use crate::order::StoreOrder;
 use crate::retention::Retention;
-use crate::timing::Timing;
-use crate::tls::Tls;
 use crate::tokens::{AUTH_TOKEN_TTL, JwtKeys};
 
 /// The usual quota in bytes, as in etcd: 2 GiB.
@@ -172,6 +170,7 @@ impl Config {
     /// Checks that this node has its own keys if its order needs any, and none otherwise.
     fn check_keys(&self, options: &Options) -> Result<(), Error> {
         let (order, me, nodes) = (self.order, self.me, self.members.len());
+        let pins = self.tls.peers.as_deref().and_then(Credentials::pins);
         let needless = |flag| format!("{flag} needs --order pbft or hotstuff, not {order}");
         let why = match (&options.keys, &options.lie) {
             (Some(_), _) if !order.is_byzantine() => needless("--keys"),
@@ -189,7 +188,7 @@ impl Config {
                  names are numbered in the order of their names",
                 keys.node()
             ),
-            (Some(keys), _) if self.tls.pins() != Some(&keys.pins()?) => {
+            (Some(keys), _) if pins != Some(&keys.pins()?) => {
                 "the credentials for peers must be those of the keys".into()
             }
             (_, Some(lie)) if !LIES.contains(&lie.as_str()) => {
@@ -259,7 +258,7 @@ impl Config {
         let (data, no_port) = (self.data.clone(), SocketAddr::from(([0; 4], 0)));
         let mut node = node::Config::new(self.me, self.cluster, engine, data, no_port);
         node.listen.clear();
-        node.tls = self.tls.to_node().peers;
+        node.tls.clone_from(&self.tls.peers);
         node.peer_access.clone_from(&options.peer_access);
         node.routes.clone_from(&self.routes);
         node.checkpoint_bytes = self.checkpoint_bytes;

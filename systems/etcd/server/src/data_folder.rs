@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
-use node::log::Identity;
+use node::log::{Identity, LogError, quoted};
 
 use crate::config::Config;
 use crate::error::Error;
-use crate::log::{self, LogError};
 use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::place::Place;
-use crate::{folder_keys, format_1};
+use crate::{folder_keys, format_1, log};
 
 /// Checks that a node can start in its folders. Changes nothing.
 ///
@@ -30,7 +29,7 @@ pub fn prepare(config: &Config, options: &Options) -> Result<(), LogError> {
     let identity = Identity { cluster: config.cluster, node: config.me.0, engine };
     check_data_folder(config, options)?;
     log::use_wal_folder(&config.data, wal_folder(config, options), identity)?;
-    format_1::convert(&config.data, identity, config.founders()).map_err(log::store_error)
+    format_1::convert(&config.data, identity, config.founders())
 }
 
 fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
@@ -44,7 +43,8 @@ fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
 /// Fails if a folder is in use or cannot be written.
 pub fn follow_moved_segments(data: &Path, options: &Options) -> Result<(), Error> {
     let Some(wal) = options.wal_folder.as_deref() else { return Ok(()) };
-    let Some(owner) = log::store_owner(wal).filter(|_| !log::exists(data).unwrap_or(false)) else {
+    let Some(owner) = log::store_owner(wal).filter(|_| !node::log::exists(data).unwrap_or(false))
+    else {
         return Ok(());
     };
     let is_own = log::store_owner(data) == Some(owner)
@@ -74,10 +74,10 @@ pub fn check_folder_of_node(
         flags += &format!(" --order {order}");
     }
     if let Some(wal) = &options.wal_folder {
-        flags += &format!(" --wal-dir {}", log::quoted(&wal.join("synod-wal")));
+        flags += &format!(" --wal-dir {}", quoted(&wal.join("synod-wal")));
     }
     log::check_folder_with(data, &flags)?;
     log::check_is_one_node(data, &flags)?;
     let Some(wal) = &options.wal_folder else { return Ok(()) };
-    node::log::check_segments_have_data(data, wal).map_err(log::store_error)
+    node::log::check_segments_have_data(data, wal)
 }

@@ -4,10 +4,9 @@ use std::net::SocketAddr;
 use std::{error, fmt, io};
 
 use model::NodeId;
+use node::log::LogError;
 use node::peers::PeersError;
 use served::Exit;
-
-use crate::log::{LogError, store_error};
 
 /// An error that stops a node or prevents its start.
 #[derive(Debug)]
@@ -48,10 +47,6 @@ pub enum Error {
 }
 
 impl Error {
-    pub(crate) fn of_log(error: node::log::LogError) -> Error {
-        Error::Log(store_error(error))
-    }
-
     /// Returns the refusal of something that needs the feature `all-engines`.
     pub(crate) fn not_built(what: &str) -> Error {
         Error::Config(format!(
@@ -64,6 +59,12 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Error::Log(LogError::WrongOwner { file, found, expected }) => write!(
+                f,
+                "{} belongs to {found}, but this is {expected}: start this node with its own \
+                 directory and --order, and with the --initial-cluster of its first start",
+                file.display()
+            ),
             Error::Log(error) => write!(f, "{error}"),
             Error::Peers(error) => write!(f, "{error}"),
             Error::Listen { address, source } if source.kind() == io::ErrorKind::AddrInUse => {
@@ -99,7 +100,7 @@ impl error::Error for Error {}
 impl From<node::Error> for Error {
     fn from(error: node::Error) -> Error {
         match error {
-            node::Error::Log(error) => Error::of_log(error),
+            node::Error::Log(error) => Error::Log(error),
             node::Error::Peers(error) => Error::Peers(error),
             node::Error::Listen { address, source } => Error::Listen { address, source },
             node::Error::Config(reason) => Error::Config(reason),

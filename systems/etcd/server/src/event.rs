@@ -5,10 +5,9 @@ use std::path::PathBuf;
 
 use model::{NodeId, NodeSet};
 use node::Event;
+use node::log::Opened;
+use node::peers::{CloseReason, PeerEvent};
 use tracing::info;
-
-use crate::log::Opened;
-use crate::peers::{CloseReason, PeerEvent};
 
 /// An event that a node reports to its operator.
 #[derive(Clone, Debug)]

@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use model::{Moment, NodeId};
 use node::Address;
+use node::tls::Tls;
 use replica::joiner::{self, Answer, Folder, Intent, Joiner, Question, Settings, Step};
 
 use crate::config::{Addresses, Config, Listen};
@@ -16,7 +17,6 @@ use crate::error::Error;
 use crate::member_calls::{JoinVia, MemberCalls};
 use crate::place::{self, Place};
 use crate::place_error::{ClaimError, PlaceError};
-use crate::tls::Tls;
 use crate::{log, roster};
 
 /// A node that looks for its place.
@@ -93,6 +93,7 @@ impl<'a> Applicant<'a> {
         // A node that only restarts leaves the lock to its log.
         let is_decided = matches!(joiner.step(), Step::Start(_) | Step::Refuse(_));
         let _lock = (!is_decided).then(|| log::lock(self.data)).transpose().map_err(Error::Log)?;
+        let has_pins = self.tls.peers.as_ref().is_some_and(|own| own.pins().is_some());
         let mut calls = MemberCalls::new(self.via, self.tls, self.listen);
         loop {
             let answer = match joiner.step() {
@@ -101,7 +102,7 @@ impl<'a> Applicant<'a> {
                     Answer::Running(calls.is_running(*cluster, *node, member))
                 }
                 // Any one answer can keep a founder from starting, and a member may lie.
-                Step::Ask(Question::Rosters(urls)) if self.tls.pins().is_some() => {
+                Step::Ask(Question::Rosters(urls)) if has_pins => {
                     Answer::Rosters(vec![Err("it is not asked".into()); urls.len()])
                 }
                 Step::Ask(Question::Rosters(urls)) => {

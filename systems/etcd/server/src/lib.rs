@@ -1,20 +1,21 @@
 //! The server: runs one node of the replicated store.
 //!
-//! A request passes through [`clients`] (protobuf to a command), [`request_queue`], [`event_loop`]
-//! (consensus), [`log`] and [`peers`] in parallel, and the same way back. All but the first are
+//! A request passes through [`clients`] (protobuf to a command), the request queue, the event loop
+//! (consensus), the log and the peers in parallel, and the same way back. All but the first are
 //! those of the crate [`node`], which serves any system.
 //!
 //! Invariant: this crate only translates and authenticates. The crates `store` and `replica`
 //! decide.
 
 mod backup;
+mod channel;
 pub mod clients;
 mod config;
 mod data_folder;
 mod duration;
 mod error;
 mod event;
-pub mod event_loop;
+mod event_loop;
 mod folder_keys;
 mod forced;
 mod format_1;
@@ -31,7 +32,6 @@ mod member_calls;
 mod open_port;
 mod options;
 mod order;
-pub mod peers;
 mod place;
 mod place_error;
 mod ports;
@@ -43,17 +43,15 @@ mod roster;
 mod serve;
 mod states;
 mod status;
-mod timing;
-mod tls;
 mod tokens;
 mod urls;
 mod watches;
 
-pub use api::etcd::Limits;
 pub use backup::{
     Backup, Download, HashCheck, JournalLink, VERSION as BACKUP_VERSION, current_revision,
     fetch_backup, write_backup,
 };
+pub use channel::open_channel;
 pub use config::{Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen};
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use duration::parse_duration;
@@ -66,18 +64,13 @@ pub use join::{
 };
 pub use keys::{NodeKeys, Scheme, create_keys};
 pub use member_calls::JoinVia;
-pub use node::{Address, DiskState, Gate, Location, NameServers, Url, private, request_queue};
 pub use options::{LIES, Options};
 pub use order::StoreOrder;
 pub use place::{Place, has_data, has_joined};
 pub use place_error::{ClaimError, PlaceError};
-pub use replica::joiner::Intent;
 pub use restore::{Founder, NewFolder, check_backup, restore};
 pub use retention::Retention;
 pub use serve::serve;
 pub use status::Status;
-pub use store::etcd::SKIPPED_REVISIONS;
-pub use timing::Timing;
-pub use tls::{AllowedNames, Ciphers, Credentials, Tls, TlsFiles, TlsPolicy, TlsVersion};
 pub use tokens::JwtKeys;
 pub use urls::Urls;

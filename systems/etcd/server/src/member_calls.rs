@@ -9,6 +9,8 @@ use api::etcd::etcdserverpb::{
 };
 use model::NodeId;
 use node::Address;
+use node::peers::PeersError;
+use node::tls::Tls;
 use replica::Member;
 use replica::joiner::{Answer, Listing, MemberCall};
 use tokio::runtime::{Builder, Runtime};
@@ -16,11 +18,10 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
+use crate::channel::open_channel;
 use crate::config::{self, member_id};
 use crate::error::Error;
 use crate::maps::map_of;
-use crate::peers::PeersError;
-use crate::tls::Tls;
 
 /// The time limit of each request: an election and the commit of a change.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -89,7 +90,7 @@ impl<'a> MemberCalls<'a> {
         let (runtime, session) =
             self.runtime.as_ref().zip(self.session.as_ref()).expect("A call has listed it.");
         let id_at = async |url: &String| {
-            let channel = self.tls.channel(url, PROBE_TIMEOUT).ok()?;
+            let channel = open_channel(self.tls, url, PROBE_TIMEOUT).ok()?;
             let status = calls::status(channel, session.request(StatusRequest {})).await.ok()?;
             Some(status.into_inner().header?.member_id)
         };
@@ -111,7 +112,7 @@ impl<'a> MemberCalls<'a> {
 impl Session {
     async fn open(contact: &str, via: &JoinVia, tls: &Tls) -> Result<Session, Status> {
         let contact = contact.parse().map_err(Status::internal)?;
-        let channel = tls.channel(&tls.client_url(&contact), TIMEOUT);
+        let channel = open_channel(tls, &tls.client_url(&contact), TIMEOUT);
         let channel = channel.map_err(|error| Status::internal(error.to_string()))?;
         let mut session = Session { channel, token: None, cluster: 0 };
         let Some((name, password)) = via.user.clone() else { return Ok(session) };

@@ -4,11 +4,10 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use node::ELECTION_TIMEOUT;
 use node::peers::Access;
+use node::{ELECTION_TIMEOUT, Timing};
 
 use crate::keys::NodeKeys;
-use crate::timing::Timing;
 use crate::urls::Urls;
 
 /// The names of the ways in which a node can lie, for [`Options::lie`].

@@ -49,7 +49,7 @@ pub struct Place {
 
 /// Returns whether a node has ever started in this folder.
 pub fn has_data(data: &Path) -> bool {
-    log::exists(data).unwrap_or(false) || log::store_owner(data).is_some()
+    node::log::exists(data).unwrap_or(false) || log::store_owner(data).is_some()
 }
 
 /// Returns whether the folder belongs to a node that has joined a running cluster.
@@ -62,7 +62,7 @@ pub fn has_joined(data: &Path) -> bool {
 /// # Errors
 /// Fails if the node needs its place, and that cannot be read.
 pub(crate) fn read_folder(data: &Path, is_given_up: bool) -> Result<Folder, Error> {
-    let has_log = log::exists(data).unwrap_or(false);
+    let has_log = node::log::exists(data).unwrap_or(false);
     let place = match Place::load(data) {
         Ok(place) => place.map(joiner::Place::from),
         Err(error) if has_log && !is_given_up => return Err(error),
@@ -80,7 +80,7 @@ pub(crate) fn write(data: &Path, record: &Record) -> Result<(), Error> {
         Record::Learner(is_learner) => set_mark(data, LEARNER_FILE, *is_learner)
             .and_then(|()| set_mark(data, REJOINING_FILE, true)),
         Record::SetAside => {
-            node::log::set_segments_aside(data).map_err(Error::of_log)?;
+            node::log::set_segments_aside(data).map_err(Error::Log)?;
             set_mark(data, LEARNER_FILE, false).and_then(|()| set_log_aside(data, &FILES_OF_MEMBER))
         }
         Record::Place(place) => Place::from(place.clone())

@@ -3,11 +3,12 @@
 use std::sync::mpsc::Sender;
 
 use model::order::Order;
+use node::log::{Log, LogError};
 use replica::{Command, Machine, Replica, Setup, seat};
 
 use crate::config::Config;
 use crate::event::NodeEvent;
-use crate::log::{self, Log, LogError, store_error};
+use crate::log;
 use crate::options::Options;
 use crate::replay::apply;
 
@@ -31,7 +32,5 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     let check = |replica: &Replica<O, M>| setup.map_or(Ok(()), |it| it.check_founders(replica));
     let records = |replica: &Replica<O, M>| replica.checkpoint().records();
     let report = |event: node::Event| _ = events.send(event.into()); // The receiver may be gone.
-    let recovered =
-        node::recover_checked(&config.of_node(options), new, apply, check, records, report);
-    recovered.map(|(replica, log)| (replica, Log(log))).map_err(store_error)
+    node::recover_checked(&config.of_node(options), new, apply, check, records, report)
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
 use node::log::Identity;
+use node::{one_per_frame, private};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Base, Members, Position, Raft};
 use protocols_order::zab::{self, Zab};
@@ -16,10 +17,8 @@ use store::etcd::Etcd;
 
 use crate::backup::{Backup, HashCheck};
 use crate::error::Error;
-use crate::event_loop::one_per_frame;
 use crate::log;
 use crate::order::StoreOrder;
-use crate::private;
 
 /// The slot at which the log of a restored cluster begins: it has one command, whose effect is the
 /// content of the backup. All founders restore the same backup, so they agree on that command.
@@ -108,7 +107,7 @@ impl NewFolder {
         NewFolder::check(path)?;
         let before = path.exists().then(|| entries(path)).transpose();
         let before = before.map_err(|error| unwritten(path, &error))?;
-        node::log::create_dir(path).map_err(Error::of_log)?;
+        node::log::create_dir(path).map_err(Error::Log)?;
         // Of two restores, only one creates the mark.
         let mark = private::options().write(true).create_new(true).open(path.join(log::RESTORING));
         mark.map_err(|error| unwritten(path, &error))?;
@@ -279,5 +278,5 @@ where
         from = next;
     }
     let records = one_per_frame(replica.checkpoint().records());
-    node::log::create_from_checkpoint(data, wal, owner, records).map_err(Error::of_log)
+    node::log::create_from_checkpoint(data, wal, owner, records).map_err(Error::Log)
 }

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use model::NodeId;
 use node::peers::ask;
+use node::tls::Tls;
 use node::{Engine, Url};
 use replica::joiner::Roster;
 use replica::{Directory, Member};
 
 use crate::config::Config;
 use crate::status::Status;
-use crate::tls::Tls;
 
 /// The time limit for an answer: three round trips around the Earth.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -33,7 +33,7 @@ fn fetch(url: &str, tls: &Tls) -> Result<Roster, String> {
     let url: Url = url.parse()?;
     let address = url.address().ok_or("it is not the URL of a port")?;
     let inquire = |own: Option<&_>| ask(address, own, Engine::default(), &[], TIMEOUT);
-    let answer = match tls.to_node().peers.as_deref() {
+    let answer = match tls.peers.as_deref() {
         None if url.is_secure() => return Err("it needs TLS: add --peer-cert-file".into()),
         // As for all connections to peers, an `http` URL may lead to a port with TLS.
         Some(own) if url.has_tls == Some(false) && own.policy().allows_plain_peers => {

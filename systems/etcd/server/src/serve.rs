@@ -9,7 +9,10 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use model::Host;
 use model::order::Order;
+use node::Timing;
 use node::event_loop::{Checkpoints, EventLoop, LoopThread, Network};
+use node::log::Log;
+use node::request_queue::RequestQueue;
 #[cfg(feature = "all-engines")]
 use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::{self, MultiPaxos};
@@ -33,16 +36,13 @@ use crate::folder_keys;
 use crate::forced;
 #[cfg(feature = "all-engines")]
 use crate::further_orders::{byzantine, viewstamped};
-use crate::log::Log;
 use crate::open_port::OpenPortWarning;
 use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::ports::Ports;
 use crate::recovery::recover;
-use crate::request_queue::RequestQueue;
 use crate::states::States;
 use crate::status::Status;
-use crate::timing::Timing;
 use crate::watches::Watches;
 
 /// The commands that are put into order.
@@ -175,8 +175,8 @@ where
 {
     let mut ports = Ports::open(&config, &options.urls)?;
     let mut shared = config.of_node(&options);
-    shared.timing = options.timing.map(|timing| timing.0);
-    let open_port = OpenPortWarning::new(&config.tls.to_node(), &options.peer_access, &ports.peers);
+    shared.timing = options.timing;
+    let open_port = OpenPortWarning::new(&config.tls, &options.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
     let (queue, mut setup) = (network.queue.clone(), setup(&config, &options.urls)?);
     if config.order.is_byzantine() {
@@ -200,7 +200,7 @@ where
     let observer = Box::new(StoreObserver::new(&config, status.clone(), events, observe));
     let host = Host::new(config.me, Membership::new(setup, replica));
     let event_loop =
-        EventLoop::new(network, host, log.0, checkpoints, status.node.clone(), observer, start)?;
+        EventLoop::new(network, host, log, checkpoints, status.node.clone(), observer, start)?;
     let mut thread = LoopThread::start(move || event_loop.run())?;
     let service =
         EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);

@@ -11,6 +11,7 @@ use std::net::ToSocketAddrs;
 use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
+use ::node::{Location, Url};
 use api::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
 use api::etcd::mvccpb::KeyValue;
 use base64::Engine;
@@ -20,7 +21,7 @@ use commands::failure::{Failure, LIVENESS_VIOLATION};
 use commands::print::{print_line, print_notice};
 use commands::program::runtime;
 use serde_json::{Value, json};
-use server::{Location, Url};
+use server::open_channel;
 use tokio::time::Instant;
 
 use crate::access::ClientTls;
@@ -222,7 +223,7 @@ impl Flags {
         }
         let (tls, timeout) = (self.tls.load()?, Duration::from_secs(self.timeout));
         let node = |url: &Url| {
-            let channel = tls.channel(&url.to_string(), timeout);
+            let channel = open_channel(&tls, &url.to_string(), timeout);
             let channel = channel.map_err(|error| Failure::new(error.to_string()))?;
             Ok(Node::new(url.to_string(), channel, self.user.clone()))
         };

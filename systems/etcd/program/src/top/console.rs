@@ -1,8 +1,9 @@
 //! Asks a node for the state that its page shows.
 
 use commands::cluster::request::{NoResponse, Request};
+use node::Url;
+use node::tls::Tls;
 use serde_json::{Value, json};
-use server::{Tls, Url};
 
 /// The path of the login, and that of versions whose page has none of its own.
 const LOGIN: [&str; 2] = ["/console/v3/auth/authenticate", "/v3/auth/authenticate"];

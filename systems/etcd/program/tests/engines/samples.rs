@@ -56,7 +56,7 @@ async fn write_sample(order: StoreOrder, sample: &Path) {
 
 /// Copies a folder, without the space that its logs have prepared.
 fn copy(from: &Path, to: &Path) {
-    server::private::create_dir_all(to).unwrap();
+    node::private::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
         let (from, to) = (entry.path(), to.join(entry.file_name()));
         match from.extension().and_then(|it| it.to_str()) {
@@ -65,10 +65,10 @@ fn copy(from: &Path, to: &Path) {
                 let bytes = fs::read(from).unwrap();
                 let used = bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1;
                 let kept = (used + 4096).next_multiple_of(4096).min(bytes.len());
-                server::private::write(to, &bytes[..kept]).unwrap();
+                node::private::write(to, &bytes[..kept]).unwrap();
             }
             Some("next") => {}
-            _ => server::private::write(to, fs::read(from).unwrap()).unwrap(),
+            _ => node::private::write(to, fs::read(from).unwrap()).unwrap(),
         }
     }
 }

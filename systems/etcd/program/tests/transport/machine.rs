@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
+use node::tls::{Credentials, Tls};
 use serde_json::Value;
-use server::{Credentials, Tls};
 use tempfile::TempDir;
 use testkit::{Running, free_ports, wait_for};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

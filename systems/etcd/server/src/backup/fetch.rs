@@ -7,15 +7,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::{AuthenticateRequest, RangeRequest, SnapshotRequest};
+use node::private;
+use node::tls::Tls;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
 use super::source::{Source, Trailer};
 use super::{bolt, export, parts, salvage};
+use crate::channel::open_channel;
 use crate::error::Error;
-use crate::private;
-use crate::tls::Tls;
 
 /// The time limit for the connection, and for the beginning of each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -77,7 +78,7 @@ impl Download {
         let (mut file, mut size) = (nameless_file(&folder).map_err(unwritten)?, 0);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         runtime.map_err(Error::System)?.block_on(async {
-            let channel = tls.channel(url, TIMEOUT)?;
+            let channel = open_channel(tls, url, TIMEOUT)?;
             let token = log_in(channel.clone(), user).await.map_err(refused)?;
             let revision = catch_up(channel.clone(), &token).await;
             let pieces = calls::snapshot(channel, signed(SnapshotRequest {}, &token)).await;

@@ -4,6 +4,8 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use node::private;
+use node::tls::Tls;
 use store::etcd::Etcd;
 use tokio::runtime::Runtime;
 use tonic::metadata::AsciiMetadataValue;
@@ -12,8 +14,7 @@ use tonic::{Code, Status, Streaming};
 
 use super::export;
 use super::fetch::{explain, log_in, signed};
-use crate::private;
-use crate::tls::Tls;
+use crate::channel::open_channel;
 
 /// The limit of the channel itself. Each call has a shorter one.
 const CHANNEL_TIMEOUT: Duration = Duration::from_secs(120);
@@ -49,7 +50,7 @@ impl JournalLink {
         timeout: Duration,
     ) -> io::Result<JournalLink> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let channel = runtime.block_on(async { tls.channel(url, CHANNEL_TIMEOUT) });
+        let channel = runtime.block_on(async { open_channel(tls, url, CHANNEL_TIMEOUT) });
         let channel = channel.map_err(|why| io::Error::other(why.to_string()))?;
         let token = wait(&runtime, timeout, log_in(channel.clone(), user))?;
         Ok(JournalLink { channel, token, pieces: None, runtime })

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::RangeRequest;
+use node::tls::Tls;
 
 use super::fetch::{explain, log_in, signed};
+use crate::channel::open_channel;
 use crate::error::Error;
-use crate::tls::Tls;
 
 /// The time limit for the connection, and for each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,7 +24,7 @@ pub fn current_revision(
     let refused = |status| Error::Backup(format!("{url}: {}", explain(&status)));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(Error::System)?.block_on(async {
-        let channel = tls.channel(url, TIMEOUT)?;
+        let channel = open_channel(tls, url, TIMEOUT)?;
         let token = log_in(channel.clone(), user).await.map_err(refused)?;
         let read = RangeRequest { key: "health".into(), count_only: true, ..Default::default() };
         let response = calls::range(channel, signed(read, &token)).await.map_err(refused)?;

@@ -7,13 +7,12 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use model::NodeId;
-use node::Address;
-use node::Url;
+use node::{Address, Url, private};
 use replica::Directory;
 
+use crate::log;
 use crate::place::Place;
 use crate::urls::Urls;
-use crate::{log, private};
 
 /// The file in the data folder that holds the copy.
 #[derive(Debug)]

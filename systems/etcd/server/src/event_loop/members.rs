@@ -1,42 +1,14 @@
 //! What the configuration and the data folder say about the members before the node reads its log.
 
-use model::NodeId;
-use node::event_loop::Routes;
-use node::{Resolver, Url};
+use node::Url;
 use replica::{Member, Setup};
 use served::Peer;
 
 use super::address_book::AddressBook;
 use crate::config::Config;
 use crate::error::Error;
-use crate::peers::Target;
 use crate::place::Place;
 use crate::urls::Urls;
-
-/// The members that a node knows when it starts.
-#[derive(Debug)]
-pub struct Members {
-    pub(super) config: Config,
-    pub(super) setup: Setup,
-    pub(super) routes: Routes,
-}
-
-impl Members {
-    /// Prepares a node with this configuration.
-    ///
-    /// # Errors
-    /// Fails if the node is not one of its members.
-    pub fn new(config: &Config, resolver: Resolver) -> Result<Members, Error> {
-        let routes = Routes::new(resolver, config.routes.clone());
-        Ok(Members { config: config.clone(), setup: setup(config, &Urls::default())?, routes })
-    }
-
-    /// Returns where the other members in the configuration are, as far as that is known.
-    pub fn configured(&self) -> Vec<(NodeId, Target)> {
-        let first = |peer| Some(self.routes.find(peer).targets.into_iter().next()?.0);
-        self.setup.configured.iter().filter_map(|peer| Some((peer.member, first(peer)?))).collect()
-    }
-}
 
 /// Returns the setup of a node that publishes the advertised URLs.
 ///

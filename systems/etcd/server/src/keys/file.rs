@@ -24,12 +24,11 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use model::NodeId;
-use node::tls::{self, Ciphers, Pins};
+use node::tls::{Ciphers, Credentials, Pins};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::error::Error;
-use crate::tls::Credentials;
 
 const MAGIC: &[u8; 8] = b"SYNODKEY";
 const VERSION: u32 = 1;
@@ -114,12 +113,12 @@ impl NodeKeys {
         Sha256::digest(bytes)[..16].iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Returns this node's identity for its peers, for [`Tls::peers`](crate::Tls::peers).
+    /// Returns this node's identity for its peers, for [`Tls::peers`](node::tls::Tls::peers).
     ///
     /// # Errors
     /// Fails if the key and the certificates do not fit together.
     pub fn credentials(&self, ciphers: Ciphers) -> Result<Credentials, Error> {
-        Ok(tls::Credentials::pinned(self.node, &self.tls_key, self.pins()?, ciphers)?.into())
+        Ok(Credentials::pinned(self.node, &self.tls_key, self.pins()?, ciphers)?)
     }
 
     /// Returns the certificates of the members.

@@ -4,10 +4,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use node::log::{file_of_later_version, has_log, quoted, segment_folder};
+use node::log::{LogError, file_of_later_version, has_log, quoted, segment_folder};
 use node::{Engine, foreign_folder, program};
 
-use super::error::{LogError, store_error};
 use crate::order::StoreOrder;
 
 /// The file that exists while a restore writes a folder.
@@ -24,7 +23,7 @@ const JSON_VERSION: u64 = 1;
 ///
 /// # Errors
 /// Returns what the folder is, and what to do with it.
-pub fn check_folder(dir: &Path) -> Result<(), LogError> {
+pub(crate) fn check_folder(dir: &Path) -> Result<(), LogError> {
     let flags = "--name NAME --initial-cluster NAME=PEER_URL";
     check_folder_with(dir, flags)?;
     check_is_one_node(dir, flags)
@@ -45,7 +44,7 @@ pub fn check_folder_with(dir: &Path, flags: &str) -> Result<(), LogError> {
         return Err(LogError::refusal(dir, reason));
     }
     check_versions(dir)?;
-    foreign_folder::check(dir, Engine::from(StoreOrder::default()).system).map_err(store_error)?;
+    foreign_folder::check(dir, Engine::from(StoreOrder::default()).system)?;
     // An invalid note is reported when the node needs it.
     let wal = segment_folder(dir).ok().filter(|wal| wal != dir);
     wal.map_or(Ok(()), |wal| check_versions(&wal))?;

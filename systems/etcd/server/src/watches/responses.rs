@@ -13,10 +13,10 @@ use std::{fmt, mem};
 use api::etcd::watch::WatchResponse;
 use bytes::Bytes;
 use node::guarded;
+use node::request_queue::lock;
 use tokio::sync::Notify;
 
 use super::{Inbox, Request, Stream, StreamId};
-use crate::request_queue::lock;
 
 /// The size in bytes at which the responses that a client has not read count as too many. Its
 /// watchers then wait, and later read what they have missed from the state. A gigabit link

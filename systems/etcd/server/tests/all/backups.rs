@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use server::{Backup, HashCheck, Tls, fetch_backup};
+use node::tls::Tls;
+use server::{Backup, HashCheck, fetch_backup};
 
 use crate::members::node::{Node, addresses, config, runtime};
 

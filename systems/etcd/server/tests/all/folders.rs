@@ -10,12 +10,13 @@ use std::thread;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
 use model::NodeId;
-use server::log::{Identity, Log, damage};
-use server::{Addresses, Config, Error, NodeEvent, Options, OrderProtocol, StoreOrder};
+use node::log::{Identity, Log, damage};
+use node::{Engine, Protocol};
+use server::{Addresses, Config, Error, NodeEvent, Options, StoreOrder};
 use tokio::sync::oneshot;
 use tonic::transport::Endpoint;
 
-const IDENTITY: Identity = Identity { cluster: 7, node: 0, order: OrderProtocol::Raft };
+const IDENTITY: Identity = Identity { cluster: 7, node: 0, engine: Engine::new(0, Protocol::Raft) };
 
 const SEGMENT: &str = "0000000000000001.log";
 
@@ -85,8 +86,9 @@ fn serve_over(
 
 /// Returns why a node refuses its folders, after checking that it does not take them for damaged.
 fn refusal(data: &Path, wal: Option<&Path>) -> String {
-    let Err(Error::Log(error)) = serve(data, wal, &[]) else { panic!("The node starts.") };
-    assert!(error.damaged_file().is_none() && !error.to_string().contains("damaged"), "{error}");
+    let error = serve(data, wal, &[]).expect_err("The node does not start.");
+    let is_refusal = matches!(&error, Error::Log(error) if error.damaged_file().is_none());
+    assert!(is_refusal && !error.to_string().contains("damaged"), "{error}");
     error.to_string()
 }
 
@@ -174,7 +176,7 @@ fn a_record_that_contradicts_the_log_is_an_error() {
         let data = tempfile::tempdir().unwrap();
         let (mut log, _) = Log::open_with(data.path(), IDENTITY, 4096, |_| Ok(())).unwrap();
         let frame = vec![replica::Record::<_, (), ()>::Order(record)];
-        log.append(|buffer| server::event_loop::encode(&frame, buffer)).unwrap();
+        log.append(|buffer| node::encode(&frame, buffer)).unwrap();
         log.write().and_then(|()| log.sync()).unwrap();
         drop(log);
         assert!(refusal(data.path(), None).contains("is intact but cannot be used"));
@@ -236,7 +238,7 @@ fn a_damaged_segment_is_repaired_in_its_own_folder() {
     let (data, wal) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     serve(data.path(), Some(wal.path()), &["a", "b", "c"]).unwrap();
     damage::flip_bit(wal.path(), 0).unwrap();
-    let damaged = server::log::DamagedLog::open(data.path(), IDENTITY).unwrap();
+    let damaged = node::log::DamagedLog::open(data.path(), IDENTITY).unwrap();
     damaged.expect("The last frame is intact.").replace(|_| false).unwrap();
     assert!(wal.path().join("damaged-1").join(SEGMENT).exists());
     let (_, opened) = Log::open(data.path(), IDENTITY, |_| Ok(())).unwrap();

@@ -9,20 +9,20 @@ use std::path::{Path, PathBuf};
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
+use node::log::{Identity, Log};
+use node::{Engine, Protocol, encode};
 use protocols_order::raft::Record as OrderRecord;
 use protocols_order::raft::{Base, Content, Entry, Members, Position, Raft, Setup};
 use protocols_order::zab::{self, History, Zab, Zxid};
 use replica::{Command as Ordered, Member, MemberChange, Origin, Record, Replica};
-use server::event_loop::encode;
-use server::log::{Identity, Log};
-use server::{OrderProtocol, StoreOrder};
+use server::StoreOrder;
 use store::etcd::{Command, Compact, DeleteRange, Etcd, Keys, LeaseCommand, Part, Put, Txn};
 
 /// The versions of the format, the current one last, each with the number of frames of
 /// [`records`] that it has.
 const VERSIONS: [(&str, usize); 2] = [("v2", 4), ("v3", 5)];
 
-const IDENTITY: Identity = Identity { cluster: 7, node: 0, order: OrderProtocol::Raft };
+const IDENTITY: Identity = Identity { cluster: 7, node: 0, engine: Engine::new(0, Protocol::Raft) };
 
 /// The size of the segments in `tests/logs`, in bytes.
 const SEGMENT: u64 = 4096;
@@ -92,10 +92,10 @@ fn open(dir: &Path, read: &mut Vec<Vec<StoreRecord>>) -> Log {
 }
 
 /// Replaces the sample with this name.
-fn write_sample<R: serde::Serialize>(name: &str, owner: node::log::Identity, frames: &[Vec<R>]) {
+fn write_sample<R: serde::Serialize>(name: &str, owner: Identity, frames: &[Vec<R>]) {
     let dir = folder(name);
     _ = fs::remove_dir_all(&dir); // It need not exist.
-    let (mut log, _) = node::log::Log::open_with(&dir, owner, SEGMENT, |_| Ok(())).unwrap();
+    let (mut log, _) = Log::open_with(&dir, owner, SEGMENT, |_| Ok(())).unwrap();
     for frame in frames {
         log.append(|buffer| encode(frame, buffer)).expect("The frame fits.");
     }
@@ -129,13 +129,13 @@ fn the_log_of_zab_is_readable() {
     ];
     let mut frames = vec![replica.records()];
     frames.extend(of_order.map(|record| vec![Record::Order(record)]));
-    let owner = node::log::Identity { engine: StoreOrder::Zab.into(), ..IDENTITY.into() };
+    let owner = Identity { engine: StoreOrder::Zab.into(), ..IDENTITY };
     if std::env::var_os("SYNOD_BLESS").is_some() {
         write_sample("v3-zab", owner, &frames);
     }
     let copy = copy_of("v3-zab");
     let mut read: Vec<Vec<ZabRecord>> = Vec::new();
-    let opened = node::log::Log::open_with(copy.path(), owner, SEGMENT, |frame| {
+    let opened = Log::open_with(copy.path(), owner, SEGMENT, |frame| {
         read.push(postcard::from_bytes(frame).map_err(|error| error.to_string())?);
         Ok(())
     });
@@ -146,7 +146,7 @@ fn the_log_of_zab_is_readable() {
 #[test]
 fn the_logs_of_every_version_are_readable() {
     if std::env::var_os("SYNOD_BLESS").is_some() {
-        write_sample(VERSIONS[VERSIONS.len() - 1].0, IDENTITY.into(), &records());
+        write_sample(VERSIONS[VERSIONS.len() - 1].0, IDENTITY, &records());
     }
     for (version, frames) in VERSIONS {
         let mut read = Vec::new();
@@ -190,7 +190,7 @@ fn the_records_of_a_long_log_fit_into_frames() {
     for record in raft.records_after(0) {
         let mut frame = Vec::new();
         encode(&record, &mut frame);
-        assert!(frame.len() <= server::log::MAX_FRAME);
+        assert!(frame.len() <= node::log::MAX_FRAME);
         recovered.recover(record);
     }
     assert_eq!(recovered.last_slot(), 70);

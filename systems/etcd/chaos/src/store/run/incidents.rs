@@ -12,8 +12,8 @@ use api::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
 use faults::Target;
 use faults::served::{Class, DAMAGED_LOG, FAILED, Notice, Run};
 use model::{NodeId, NodeSet, Random};
-use server::DiskState;
-use server::log::damage;
+use node::DiskState;
+use node::log::damage;
 use simulator::timed::Fault;
 
 use super::describe_start_error;

@@ -6,11 +6,11 @@
 use std::sync::{Arc, Mutex};
 
 use api::etcd::Error;
+use node::request_queue::lock;
 use store::etcd::{Auth, Keys};
 
 use super::{Caller, check_access, refused};
 use crate::clients::shared::EtcdService;
-use crate::request_queue::lock;
 use crate::status::Status;
 
 /// The rights on which the watchers of one stream rely.

@@ -11,6 +11,7 @@ use api::etcd::gateway::Route;
 use bytes::Bytes;
 use h2::server::SendResponse;
 use h2::{Ping, PingPong, Reason, RecvStream};
+use node::request_queue::MAX_PENDING_REQUESTS;
 use tokio::time::{sleep, timeout};
 use tonic::codegen::http::Request;
 
@@ -25,7 +26,6 @@ use crate::clients::transport::grpc::{CallOptions, is_grpc, until};
 use crate::clients::transport::handshake;
 use crate::clients::transport::response_memory::SMALL_RESPONSE;
 use crate::options::Options;
-use crate::request_queue::MAX_PENDING_REQUESTS;
 
 /// A connection of a client, with or without TLS.
 type ClientStream = Connection<handshake::Stream>;

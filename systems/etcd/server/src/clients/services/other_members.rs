@@ -9,6 +9,7 @@ use replica::Member;
 use tonic::Status;
 use tonic::transport::Channel;
 
+use crate::channel::open_channel;
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::tasks::spawn_blocking;
 use crate::roster;
@@ -29,6 +30,7 @@ impl EtcdService {
         // A Unix socket would lead to this machine.
         let url = member.clients.iter().find(|url| Address::from_url(url).is_some());
         let url = url.ok_or(Error::Unhealthy)?;
-        self.config.tls.channel(url, TIMEOUT).map_err(|error| Status::internal(error.to_string()))
+        open_channel(&self.config.tls, url, TIMEOUT)
+            .map_err(|error| Status::internal(error.to_string()))
     }
 }

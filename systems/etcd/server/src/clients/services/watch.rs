@@ -15,6 +15,7 @@ use bytes::Bytes;
 use h2::server::SendResponse;
 use http_body::Frame;
 use http_body_util::StreamBody;
+use node::request_queue::lock;
 use tokio::sync::mpsc;
 use tonic::body::Body;
 use tonic::codec::BufferSettings;
@@ -28,7 +29,6 @@ use crate::clients::auth::{Caller, requires_leader};
 use crate::clients::shared::EtcdService;
 use crate::clients::shared::call_metrics::CountedCall;
 use crate::clients::shared::tasks::spawn;
-use crate::request_queue::lock;
 use crate::watches::{Delivery, Stream};
 
 /// The path of the service's only method.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
 use node::admin::{History, Load, Sample, SurveyCache, Totals};
+use node::request_queue::RequestError;
 use replica::journal::Capture;
 use replica::{Machine, Operation};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
@@ -19,7 +20,6 @@ use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
 use crate::options::Options;
 use crate::order::StoreOrder;
-use crate::request_queue::RequestError;
 use crate::states::States;
 use crate::status::Status;
 use crate::tokens::Tokens;

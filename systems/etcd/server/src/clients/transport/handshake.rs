@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use net::tls::{self, FIRST_BYTE, TlsStream, client_certificate};
+use node::tls::{Certificate, Credentials};
 use tokio_util::either::Either;
 use tracing::{debug, warn};
 
 use super::connections::{self, origin, peek};
-use crate::tls::{Certificate, Credentials};
 use crate::urls::{Listener, Purpose};
 
 /// The time that a client has for TLS. Thousands reconnect at once when another node stops.

@@ -8,10 +8,9 @@ use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use api::etcd::Error;
+use node::request_queue::MAX_PENDING_BYTES;
 use tokio::time::{Sleep, sleep};
 use tonic::Status;
-
-use crate::request_queue::MAX_PENDING_BYTES;
 
 /// The size in bytes up to which a request is not counted. On all 16,384 streams of a connection,
 /// such requests take 64 MiB.

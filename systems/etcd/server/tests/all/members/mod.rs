@@ -8,11 +8,12 @@ mod tls;
 
 use std::time::Duration;
 
+use ::node::tls::Tls;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{MemberAddRequest, MemberUpdateRequest, PutRequest, RangeRequest};
 use model::NodeId;
-use server::{Config, Error, Founder, JoinVia, Listen, Retention, Tls};
+use server::{Config, Error, Founder, JoinVia, Listen, Retention};
 
 use node::{Node, addresses, config, eventually, found, runtime};
 

@@ -15,7 +15,8 @@ use api::etcd::etcdserverpb::{
     StatusRequest,
 };
 use model::{NodeId, NodeSet};
-use server::{Addresses, Config, Error, Listen, NodeEvent, Options, Tls};
+use node::tls::Tls;
+use server::{Addresses, Config, Error, Listen, NodeEvent, Options, open_channel};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tonic::transport::Channel;
@@ -82,7 +83,7 @@ impl Node {
     }
 
     pub fn channel(&self) -> Channel {
-        let channel = self.tls.channel(&self.tls.client_url(&self.own.clients), TIMEOUT);
+        let channel = open_channel(&self.tls, &self.tls.client_url(&self.own.clients), TIMEOUT);
         channel.expect("The address is valid.")
     }
 

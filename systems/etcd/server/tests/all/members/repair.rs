@@ -5,8 +5,8 @@ use std::time::Duration;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{RangeRequest, SnapshotRequest};
+use node::log::damage;
 use server::NodeEvent;
-use server::log::damage;
 use tokio::time::timeout;
 
 use super::node::{Node, addresses, config, found, runtime};

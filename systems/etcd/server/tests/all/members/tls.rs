@@ -6,8 +6,9 @@ use std::sync::Arc;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{MemberAddRequest, MemberPromoteRequest, PutRequest, RangeRequest};
+use node::tls::{Credentials, Tls, TlsFiles};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use server::{Config, Credentials, Error, Listen, NodeEvent, Tls, TlsFiles};
+use server::{Config, Error, Listen, NodeEvent, open_channel};
 use tonic::Status;
 
 use super::node::{Node, TIMEOUT, addresses, config, runtime};
@@ -55,7 +56,7 @@ fn load(files: TlsFiles) -> Tls {
 /// Reads a key with other credentials than those of the node.
 fn read_as(tls: &Tls, node: &Node) -> Result<i64, Status> {
     runtime().block_on(async {
-        let channel = tls.channel(&tls.client_url(&node.own.clients), TIMEOUT);
+        let channel = open_channel(tls, &tls.client_url(&node.own.clients), TIMEOUT);
         let channel = channel.expect("The address is valid.");
         let request = RangeRequest { key: "large".into(), ..RangeRequest::default() };
         let range = KvClient::new(channel).range(request).await;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use node::tls::{Credentials, TlsFiles};
 use rcgen::{CertificateParams, DnType, KeyPair};
 use serde_json::json;
-use server::{Credentials, TlsFiles};
 
 use super::node::{DENIED, INVALID_TOKEN, NO_USER, Node, encode};
 use super::tokens::jwt_keys;

@@ -23,6 +23,7 @@ use tonic::metadata::MetadataMap;
 use tonic::{Code, Extensions, Request, Status};
 
 pub use self::cluster::{REPORT, window};
+use crate::channel::open_channel;
 use crate::clients::auth::Caller;
 use crate::clients::services::maintenance::VERSION;
 use crate::clients::shared::EtcdService;
@@ -150,7 +151,7 @@ impl EtcdService {
         let mut pending = JoinSet::new();
         // The URL of a Unix socket would lead to this machine.
         for url in client_urls(member).iter().filter(|url| Address::from_url(url).is_some()) {
-            let Ok(channel) = self.config.tls.channel(url, TIMEOUT) else { continue };
+            let Ok(channel) = open_channel(&self.config.tls, url, TIMEOUT) else { continue };
             let request = self.as_root(StatusRequest {}).ok()?;
             pending.spawn(calls::status(channel, request));
         }
