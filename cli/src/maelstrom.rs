@@ -285,17 +285,17 @@ impl Test {
     }
 
     fn options(&self) -> Options {
-        let mut options = Options::default();
-        options.min_ok = self.min_ok;
-        options.concurrency = self.concurrency;
-        options.topology = self.topology;
-        options.partition_interval = self.partition_interval;
-        options.availability = self.availability;
-        options.isolation.clone_from(&self.isolation);
-        options.keys = self.key_count.into();
-        options.max_operations = self.max_txn_length.into();
-        options.max_writes_per_key = self.max_writes_per_key;
-        options
+        Options {
+            min_ok: self.min_ok,
+            concurrency: self.concurrency,
+            topology: self.topology,
+            partition_interval: self.partition_interval,
+            availability: self.availability,
+            isolation: self.isolation.clone(),
+            keys: self.key_count.into(),
+            max_operations: self.max_txn_length.into(),
+            max_writes_per_key: self.max_writes_per_key,
+        }
     }
 
     /// Returns the arguments with which this program is a node.

@@ -15,7 +15,6 @@ const HALF_HEAD: f64 = 3.5;
 
 /// An arrow from one bar to another, each named by its index.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct BarArrow {
     /// The bar at which it begins.
     pub from: usize,

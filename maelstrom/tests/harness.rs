@@ -88,8 +88,7 @@ fn check(config: &Config, property: Option<&str>) {
     // The harness waits in vain only for a faulty node.
     let request_timeout = if property.is_some() { TIMEOUT } else { DEADLINE };
     let config = Config { request_timeout, ..config.clone() };
-    let mut options = Options::default();
-    options.min_ok = MIN_OK;
+    let options = Options { min_ok: MIN_OK, ..Options::default() };
     let report = run_with(&config, &options, &AtomicBool::new(false));
     let report = report.unwrap_or_else(|why| panic!("{node}: {why}"));
     let is_expected = match property {

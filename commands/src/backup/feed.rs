@@ -46,7 +46,6 @@ pub trait Feed: Send + Sync {
 
 /// The reason why a feed has no changes.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum FeedError {
     /// The cluster has discarded them, or has another history. Only a new base helps.
     Gap(String),
@@ -55,7 +54,6 @@ pub enum FeedError {
 }
 
 /// A base with later changes, from which a system makes an ordinary backup.
-#[non_exhaustive]
 pub struct Recording<'a> {
     /// The file that [`Feed::save_base`] has written.
     pub base: &'a File,

@@ -14,7 +14,6 @@ use crate::file;
 
 /// The arguments of every `backup`.
 #[derive(Args)]
-#[non_exhaustive]
 pub struct BackupFlags {
     /// The backup to write. It is private, and gets this name only when it is whole
     pub file: PathBuf,
@@ -28,7 +27,6 @@ pub struct BackupFlags {
 
 /// The arguments of every `restore`.
 #[derive(Args)]
-#[non_exhaustive]
 pub struct RestoreFlags {
     /// The file that `backup` has written, or - for standard input
     pub file: PathBuf,
@@ -42,7 +40,6 @@ pub struct RestoreFlags {
 
 /// The flag of a `backup` that can read the directory of one node. Its field must come before that
 /// of `--endpoints`, because each field takes its values out of the matches.
-#[non_exhaustive]
 pub struct DataFlag {
     /// The directory to read instead of a cluster.
     pub data: Option<PathBuf>,

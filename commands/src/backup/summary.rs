@@ -10,7 +10,6 @@ use crate::print::{print_json, print_line, print_notice};
 
 /// What a command has saved, checked or restored.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Summary {
     /// The text for people.
     pub text: String,

@@ -22,7 +22,6 @@ pub trait Bank: Records {
 
 /// A payment between two different accounts.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Transfer {
     /// The account that pays.
     pub from: u64,

@@ -6,7 +6,6 @@ use clap::ValueEnum;
 
 /// Something that operators do to a cluster, on purpose or by mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-#[non_exhaustive]
 pub enum Procedure {
     /// Restart the nodes in turn, and then kill and start all at once
     Restart,

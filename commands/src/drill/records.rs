@@ -24,7 +24,6 @@ pub trait Records: Sized + 'static {
 
 /// The reason why a request has no result. A write may still take effect.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum RecordError {
     /// The node has answered with an error of its protocol.
     Refused(String),

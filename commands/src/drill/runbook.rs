@@ -115,7 +115,6 @@ pub trait Runbook {
 
 /// Where a system keeps its data. That decides what it promises, and how it recovers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Design {
     /// A majority has each write. A node that loses its data joins as a new member.
     Consensus,
@@ -131,7 +130,6 @@ pub enum Design {
 
 /// What becomes of the process of a removed node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Departure {
     /// It exits by itself, with the code 0.
     Exits,
@@ -151,7 +149,6 @@ pub struct Machine {
 
 /// One start of a node.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Start {
     /// The node.
     pub node: Machine,

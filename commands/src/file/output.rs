@@ -15,7 +15,6 @@ const CHECKPOINT_MAGIC: &[u8] = b"ynod\0ck";
 
 /// A kind of file that commands write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Output {
     /// A chart or a diagram, in HTML or SVG, or the events of a diagram.
     Drawing,

@@ -24,7 +24,6 @@ static REGISTERED: OnceLock<&[ExternalProtocol]> = OnceLock::new();
 
 /// A protocol in the program of a system.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct ExternalProtocol {
     /// The NAME of the program `synod-NAME`.
     pub system: &'static str,

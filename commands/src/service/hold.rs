@@ -22,7 +22,6 @@ static INHERITED: OnceLock<HoldFlag> = OnceLock::new();
 // The flag.
 #[derive(Args, Clone, Copy, Default)]
 #[allow(missing_docs)]
-#[non_exhaustive]
 pub struct HoldFlag {
     /// Write only what release 4 reads, so that its program can return, or else refuse to start.
     /// Restart all nodes without this flag to finalize the upgrade

@@ -35,10 +35,12 @@ impl PeerTokenFlags {
     /// Fails if the file has no valid token, or if peers may lack a token that this node lacks too.
     pub fn load(&self) -> Result<Access, Failure> {
         let token = self.peer_token_file.as_deref().map(Token::open).transpose();
-        let mut access = Access::default();
-        access.token = token.map_err(Failure::new)?;
-        access.allows_no_token = self.allow_peers_without.contains(&Proof::Token);
-        access.allows_no_tls = self.allow_peers_without.contains(&Proof::Tls);
+        let access = Access {
+            token: token.map_err(Failure::new)?,
+            allows_no_token: self.allow_peers_without.contains(&Proof::Token),
+            allows_no_tls: self.allow_peers_without.contains(&Proof::Tls),
+            ..Access::default()
+        };
         if access.allows_no_token && access.token.is_none() {
             return Err(Failure::new("--allow-peers-without token needs --peer-token-file"));
         }

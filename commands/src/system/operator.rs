@@ -52,8 +52,7 @@ impl Operator {
 
     fn access(&self) -> Result<Access, Failure> {
         let token = self.peer_token_file.as_deref().map(Token::open).transpose();
-        let mut access = Access::default();
-        access.token = token.map_err(Failure::new)?;
+        let mut access = Access { token: token.map_err(Failure::new)?, ..Access::default() };
         // A node must prove the token too, so that a restore does not go to a stranger. With both
         // files, the same command works throughout a switch.
         if let Some(path) = &self.logins_file {

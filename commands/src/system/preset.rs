@@ -23,7 +23,6 @@ const NO: &[u8] = b"false";
 
 /// The switch of a system's preset.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Preset {
     /// Its long name.
     pub flag: &'static str,

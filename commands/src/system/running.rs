@@ -162,12 +162,14 @@ impl Setup {
         let has_page = full_page.is_some();
         let page =
             if self.console_password.is_some() { full_page } else { system.page(node, state) };
-        let mut content = Content::default();
-        content.profile = S::CONSOLE;
-        content.hides_pages = has_page && page.is_none();
-        content.pages.extend(page);
-        content.password.clone_from(&self.console_password);
-        content.config = Some(self.config.clone());
+        let mut content = Content {
+            profile: S::CONSOLE,
+            hides_pages: has_page && page.is_none(),
+            pages: Vec::from_iter(page),
+            password: self.console_password.clone(),
+            config: Some(self.config.clone()),
+            ..Content::default()
+        };
         system.extend_console(&mut content, node, state);
         content
     }

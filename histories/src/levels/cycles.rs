@@ -20,7 +20,6 @@ const MAX_OPERATIONS: usize = 64;
 
 /// One operation must precede another. Both are named by their index in the order of calls.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Constraint {
     /// The earlier operation.
     pub first: usize,
@@ -32,7 +31,6 @@ pub struct Constraint {
 
 /// The reason for a [`Constraint`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Reason {
     /// One process has called both.
     ProgramOrder,

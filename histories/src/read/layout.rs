@@ -30,7 +30,6 @@ const ANSWERED: [&str; 6] = ["cas", "add", "remove", "contains", "acquire", "rel
 
 /// Where the events of a model have their values. A list can be one value or several.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ValueLayout {
     /// The notation sees every value as it was recorded.
     Recorded,

@@ -9,7 +9,6 @@ const YEAR_SECONDS: f64 = 365.0 * 86_400.0;
 
 /// The availability of each number of replicas.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Report {
     /// The mean time to failure of a replica.
     pub mttf_seconds: f64,
@@ -33,7 +32,6 @@ pub struct Report {
 
 /// The availability of one number of replicas.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Row {
     /// The number of replicas, n.
     pub replicas: usize,

@@ -17,7 +17,6 @@ const PARTITION_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The settings of a test beyond its [`Config`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Options {
     /// How many clients send requests at a time. By default each node has one, or two for lin-kv,
     /// kafka and transactions.

@@ -12,7 +12,6 @@ pub struct Moment(u64);
 
 /// A state that a cluster has had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Mark {
     /// A number that no other cluster has. It changes when a cluster gives up a part of its past,
     /// so two marks with the same history and position have the same state.
@@ -25,7 +24,6 @@ pub struct Mark {
 
 /// A change, or a part of one, in the encoding of its system.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Change {
     /// Its place in the history. The parts of one change have the same position and time.
     pub position: u64,

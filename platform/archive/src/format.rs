@@ -2,7 +2,6 @@
 
 /// The records that a system writes. It also reads those of all earlier versions.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Format {
     /// The system's name. Its program is `synod-NAME`.
     pub system: &'static str,

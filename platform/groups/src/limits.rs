@@ -2,7 +2,6 @@
 
 /// The limits of the batches, transfers and frames of a node's groups.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Limits {
     /// The batches of a group's entries that may be in flight to one follower.
     pub batches_in_flight: u32,

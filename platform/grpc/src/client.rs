@@ -40,7 +40,6 @@ pub struct Driver {
 }
 
 /// The responses of a call.
-#[non_exhaustive]
 pub struct Responses {
     /// The status of HTTP.
     pub status: StatusCode,

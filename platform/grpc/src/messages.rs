@@ -24,7 +24,6 @@ pub struct Messages {
 }
 
 /// A message without its prefix.
-#[non_exhaustive]
 pub struct Message {
     /// A slice of the connection's buffer, if it has arrived in one piece.
     pub bytes: Bytes,

@@ -35,7 +35,6 @@ pub struct Acceptor {
 
 /// A client that has proved itself.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Login {
     /// The client.
     pub client: Principal,

@@ -8,7 +8,6 @@ use crate::messages::Name;
 
 /// A name with its realm. It is displayed as `alice@EXAMPLE.ORG`, with MIT's escapes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
 pub struct Principal {
     /// The components between the slashes.
     pub parts: Vec<String>,
@@ -18,7 +17,6 @@ pub struct Principal {
 
 /// The rule that turns a principal into the name of a user.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct UserNames {
     /// The realms whose principals are local users, beside the realm of the service.
     pub realms: Vec<String>,

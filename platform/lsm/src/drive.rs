@@ -12,7 +12,6 @@ use files::{Error, Files, Space};
 
 /// The files of one node's trees.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Drive {
     /// Their contents.
     pub files: BTreeMap<String, Bytes>,

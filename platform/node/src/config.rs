@@ -22,10 +22,8 @@ use crate::url::Url;
 /// replays in less than a second.
 pub const DEFAULT_CHECKPOINT_BYTES: u64 = 64 << 20;
 
-/// The configuration of a node. It names no peers, because the process does. Later versions add
-/// fields, so a program begins with [`Config::new`].
+/// The configuration of a node. It names no peers, because the process does.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Config {
     /// This node's number, below 65535.
     pub me: NodeId,

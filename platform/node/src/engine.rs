@@ -14,7 +14,6 @@ pub struct Engine {
 
 /// A protocol that orders commands. Its number is stored in logs, so it never changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum Protocol {
     /// Raft.
     #[default]

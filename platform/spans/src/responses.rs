@@ -21,7 +21,6 @@ static IS_LEADERLESS: AtomicBool = AtomicBool::new(false);
 
 /// How a request has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Outcome {
     /// It has succeeded.
     Ok,
@@ -34,7 +33,6 @@ pub enum Outcome {
 
 /// The responses to one operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Tally {
     /// Its name.
     pub operation: &'static str,

@@ -8,7 +8,6 @@ use crate::service::flag_file::Syntax;
 
 /// Where a setting is written, and under which name.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Origin {
     /// A variable of the environment.
     Variable(String),

@@ -32,7 +32,6 @@ pub const CLOCK_ERROR: Duration = Duration::from_mins(15);
 
 /// The metadata of a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Description {
     /// The time of its state, or when it began.
     pub time: Moment,
@@ -53,7 +52,6 @@ pub struct Description {
 
 /// A backup in a repository. Its manifest is this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Backup {
     /// The time at which its upload began, and random digits.
     pub name: String,
@@ -71,7 +69,6 @@ pub struct Backup {
 
 /// When a backup may be an increment.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Increments {
     /// It is stored whole.
     Never,
@@ -81,7 +78,6 @@ pub enum Increments {
 
 /// The backups of a repository.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Catalog {
     /// Those whose chains are whole, oldest first.
     pub usable: Vec<Backup>,

@@ -33,7 +33,6 @@ pub type Observer = Arc<dyn Fn(Transfer) -> io::Result<()> + Send + Sync>;
 
 /// A step of long work, with its bytes.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Transfer {
     /// An object was written.
     Sent(u64),

@@ -27,7 +27,6 @@ pub trait Store: Send + Sync {
 
 /// A directory, or `s3://BUCKET/PREFIX`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Location {
     /// A directory of this machine.
     Directory(PathBuf),

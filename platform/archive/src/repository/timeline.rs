@@ -5,7 +5,6 @@ use crate::change::{Mark, Moment};
 
 /// The changes of one history after a position, up to a mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Segment {
     /// The position before its first change.
     pub after: u64,
@@ -19,7 +18,6 @@ pub struct Segment {
 
 /// A stretch of time in which every moment can be restored. That of a backup alone is one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Window {
     /// Its first moment.
     pub from: Moment,
@@ -31,7 +29,6 @@ pub struct Window {
 
 /// What the state of a moment is made of.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Plan {
     /// The moment.
     pub at: Moment,

@@ -45,7 +45,6 @@ pub(crate) struct Transfers<M: Machine> {
 
 /// A part of a transfer that the process must make from a machine's files.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct PartRequest<M> {
     /// The state that is being sent.
     pub machine: M,

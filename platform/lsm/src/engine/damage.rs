@@ -13,7 +13,6 @@ use crate::tree::{File, FileId};
 
 /// A damaged file, whose trees the owner should replace.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Repair {
     /// The file.
     pub file: FileId,

@@ -9,7 +9,6 @@ use crate::tree::{Flush, Retention, Tree};
 
 /// The layers that a flush writes to its file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Input {
     /// Only the memtable.
     Memtable,
@@ -23,7 +22,6 @@ pub enum Input {
 
 /// A flush that is due.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Plan<T> {
     /// Its tree.
     pub tree: T,

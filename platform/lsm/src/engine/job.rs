@@ -35,7 +35,6 @@ pub trait Read {
 
 /// Work on files.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Job<R> {
     /// Removes all files but these. It is the first job after a start, and is repeated if it fails.
     RemoveOrphans(BTreeSet<FileId>),
@@ -53,7 +52,6 @@ pub enum Job<R> {
 
 /// The result of a job.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Outcome<O> {
     /// The files that should exist and do not.
     Missing(Vec<FileId>),

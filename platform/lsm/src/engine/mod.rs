@@ -109,7 +109,6 @@ pub struct Limits {
 
 /// The work of an engine since its start.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Counts {
     /// The bytes of the files that it has written.
     pub flushed_bytes: u64,
@@ -122,7 +121,6 @@ pub struct Counts {
 }
 
 /// A consequence of a job, which the owner handles.
-#[non_exhaustive]
 pub enum Event<T, W, R: Read> {
     /// Files cannot be read, each for its own reason. The owner
     /// [suspects](Engine::suspect) those that a tree still has.

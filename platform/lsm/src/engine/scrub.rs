@@ -31,7 +31,6 @@ pub struct Verification {
 
 /// The result of a step of the scrub, or of all steps in a tree.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Verified {
     /// The bytes that it has read.
     pub bytes: u64,

@@ -26,7 +26,6 @@ impl Display for Damaged {
 
 /// The seal of one file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Seal {
     /// The version that it writes. It also opens all earlier ones.
     version: u8,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 /// The keys from a start on, and before an end if there is one. The default has all keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Bounds {
     /// The first key.
     pub start: Bytes,

@@ -25,7 +25,6 @@ pub type Pins = BTreeMap<BlockId, Block>;
 
 /// A read lacks blocks. Its [`Reader`] names them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Missing;
 
 /// One attempt's access to blocks.
@@ -46,7 +45,6 @@ pub struct Fetch {
 
 /// A file that cannot be read, and the reason.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Unreadable {
     /// The file.
     pub file: FileId,

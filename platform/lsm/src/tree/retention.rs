@@ -7,7 +7,6 @@ use super::version::Version;
 
 /// The rule for the versions that must stay.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Retention {
     /// No read is at an earlier revision.
     pub horizon: i64,

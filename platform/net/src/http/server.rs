@@ -40,7 +40,6 @@ type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
 
 /// The settings of a server. Begin with [`Server::api`] or [`Server::admin`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Server {
     /// The time in which the head of the next request must arrive, and between pings of HTTP/2.
     pub idle_timeout: Duration,

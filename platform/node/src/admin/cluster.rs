@@ -11,7 +11,6 @@ use super::snapshot::{Description, MemberState};
 
 /// A cluster as one of its nodes sees it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Cluster {
     pub(super) description: Description,
     pub(super) profile: Profile,
@@ -23,7 +22,6 @@ pub struct Cluster {
 
 /// A member, and its answer to the request for its report.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Member {
     pub(super) state: MemberState,
     pub(super) contact: Contact,
@@ -33,7 +31,6 @@ pub struct Member {
 
 /// The outcome of a request for a report.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Contact {
     /// The member has sent it.
     Reported(Box<NodeReport>),

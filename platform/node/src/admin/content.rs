@@ -25,7 +25,6 @@ pub type WorkerList = Box<dyn Fn() -> Vec<MemberState> + Send + Sync>;
 
 /// The content of a console, beyond what every node knows.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Content {
     /// The meaning of the gauges.
     pub profile: Profile,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// How urgent a problem is. The worst comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum Severity {
     /// Requests fail, or data is unavailable.
     Critical,
@@ -17,7 +16,6 @@ pub enum Severity {
 
 /// A problem with its remedies. It needs no login, so it must hold nothing that clients store.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Finding {
     /// How urgent it is.
     pub severity: Severity,

@@ -38,7 +38,6 @@ pub struct Load(Mutex<VecDeque<Sample>>);
 /// The work of a node in some time.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Sample {
     /// The start of that time, in milliseconds since 1970.
     pub(super) at: u64,

@@ -4,7 +4,6 @@ use super::finding::Severity;
 
 /// The figures that a console shows first, and the gauges that mean trouble.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Profile {
     /// The label and the source of each figure. A gauge that ends with `bytes` is shown as a size.
     pub figures: &'static [(&'static str, Measure)],
@@ -18,7 +17,6 @@ pub struct Profile {
 
 /// The way in which the gauges of the members give one number for the cluster.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Measure {
     /// The gauge describes replicated state, so the member that is furthest ahead counts.
     Replicated(&'static str),

@@ -19,7 +19,6 @@ const RECENT: Duration = Duration::from_secs(15 * 60);
 /// can add fields. It holds nothing that clients store.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct NodeReport {
     pub(super) cluster: u64,
     pub(super) node: NodeId,

@@ -44,7 +44,6 @@ pub struct Health {
 
 /// Something that is wrong, with the reason for operators.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Problem {
     /// Clients should use another node. `/readyz` and `/health` fail.
     Unready(String),

@@ -14,7 +14,6 @@ const UNLIMITED_BYTES: u64 = 1 << 50;
 
 /// The size of a file system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Space {
     /// The bytes that a user other than root may still write.
     pub free: u64,

@@ -43,7 +43,6 @@ pub(super) type Fingerprint = [u8; 32];
 /// The secrets that a node or a command proves, and the proofs that it demands. The default has
 /// and demands none.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Access {
     /// The token of the cluster. Both ends of every connection must prove it.
     pub token: Option<Token>,
@@ -63,7 +62,6 @@ pub struct Access {
 
 /// The secret against which a node checks the logins of its clients.
 #[derive(Clone)]
-#[non_exhaustive]
 pub enum LoginSecret {
     /// The whole current content of a file.
     File(PathBuf),

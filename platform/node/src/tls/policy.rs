@@ -74,7 +74,6 @@ pub struct AllowedNames {
 
 /// How a certificate must name a host.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum HostRule {
     /// As a subject alternative name.
     #[default]
@@ -117,7 +116,6 @@ impl FromStr for HostRule {
 
 /// A version of TLS.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum TlsVersion {
     /// TLS 1.2.
     V1_2,

@@ -20,7 +20,6 @@ use crate::sole_leader::SoleLeader;
 
 /// The result of [`Membership::take_over`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct TakeoverReport {
     /// What the member has decided.
     pub decision: Takeover,

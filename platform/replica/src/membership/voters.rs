@@ -14,7 +14,6 @@ use model::{NodeId, NodeSet};
 
 /// The most voters that a cluster wants, and the silence after which it replaces one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct VoterLimit {
     /// The number of voters.
     pub voters: usize,

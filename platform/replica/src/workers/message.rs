@@ -34,7 +34,6 @@ pub struct Seated {
 
 /// A message between a worker and a seated member, with operations `O` and replies `R`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 #[allow(missing_docs)]
 pub enum WorkerMessage<O, R> {
     /// A worker asks for a lease. It has drawn `boot` at its start, knows the directory after so

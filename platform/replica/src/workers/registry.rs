@@ -62,7 +62,6 @@ struct Entries {
 
 /// A registered worker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Registration {
     /// Its name and its URLs.
     pub member: Member,
@@ -72,7 +71,6 @@ pub struct Registration {
 
 /// A change of the registry.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum WorkerChange {
     /// Gives out a number. It registers nothing, so a lost reply leaves no trace.
     Allocate,
@@ -88,7 +86,6 @@ pub enum WorkerChange {
 
 /// A reply of the registry.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum WorkerReply {
     /// The number of the worker that a change concerns.
     Changed(Result<NodeId, MemberError>),

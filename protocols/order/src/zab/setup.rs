@@ -12,7 +12,6 @@ use crate::raft::{APPEND_WEIGHT, MAX_IN_FLIGHT, MAX_LAG, MAX_SILENT_HEARTBEATS, 
 /// The configuration of a node, which never changes while the node runs. The usual limits are
 /// Raft's, because they follow from the same links and disks.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Setup<V> {
     /// This node.
     pub me: NodeId,

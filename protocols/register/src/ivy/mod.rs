@@ -93,7 +93,6 @@ pub enum Message<V> {
 
 /// The configuration of a node, which never changes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Setup<V> {
     /// This node.
     pub me: NodeId,

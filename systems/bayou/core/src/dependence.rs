@@ -17,7 +17,6 @@ use crate::write::WriteId;
 
 /// A part of a database. Its numbers may be hashes: a collision only causes a needless redo.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct Part {
     /// A set of items, such as the rows of a table.
     pub area: u64,
@@ -30,7 +29,6 @@ pub type Footprint = Vec<Part>;
 
 /// The executed writes that must be redone.
 #[derive(Default, Debug)]
-#[non_exhaustive]
 pub struct Dependents {
     /// Their names.
     pub writes: BTreeSet<WriteId>,

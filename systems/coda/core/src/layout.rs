@@ -24,7 +24,6 @@ pub const MAX_EDITS: usize = 128;
 
 /// The file in GFS that one write has stored for one piece.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Layer {
     /// The piece, which names the file.
     pub piece: Piece,
@@ -45,7 +44,6 @@ pub struct Recipe {
 
 /// A piece of a blob that is no hole.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Summary {
     /// The number of pieces before it.
     pub index: u32,

@@ -13,7 +13,6 @@ const MAX_LISTED: usize = 200;
 
 /// The beginning of a directory, and the first conflicts of its volume.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Listing {
     /// The names in order with their objects, unless the path leads to no directory.
     pub entries: Option<Vec<(Bytes, Object)>>,

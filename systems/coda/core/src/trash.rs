@@ -15,7 +15,6 @@ pub const RESTORED_AT_ONCE: usize = 250;
 
 /// A removed object.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Removed {
     /// The place to which it returns.
     pub place: Restoration,
@@ -29,7 +28,6 @@ pub struct Removed {
 
 /// An order to bring one object back.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Restoration {
     /// The object.
     pub id: Id,

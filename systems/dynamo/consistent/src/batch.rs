@@ -16,7 +16,6 @@ const WORD_BYTES: usize = size_of::<Bytes>();
 
 /// Consecutive commands of one connection. Nothing else runs between them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Batch {
     /// The database in which it begins.
     pub database: u8,
@@ -35,7 +34,6 @@ pub struct Batch {
 /// One command of a batch.
 // `words.rs` reads the variants too.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Action {
     /// A command on keys, or one for which [`has_command`](crate::has_command) is true.
     Command(Words),
@@ -48,7 +46,6 @@ pub enum Action {
 
 /// A key as `WATCH` has seen it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Watch {
     /// Its database.
     pub database: u8,
@@ -62,7 +59,6 @@ pub struct Watch {
 
 /// The result of a batch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Outcome {
     /// It has run.
     Done {

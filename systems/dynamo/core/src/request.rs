@@ -101,7 +101,6 @@ pub type Outcome = Result<Answer, Failure>;
 
 /// The result of an offer of writes. The node has not executed those after the counted ones.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum BundleOutcome {
     /// So many of the first writes have succeeded, perhaps none.
     Stored(usize),

@@ -23,7 +23,6 @@ pub struct Script {
 
 /// What a first line such as `#!lua flags=no-writes` declares.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct Flags {
     /// The script only reads.
     pub no_writes: bool,

@@ -39,7 +39,6 @@ const INSPECTIONS: &[&str] =
 
 /// What a node does when its data reaches the limit.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub enum Policy {
     /// It refuses the commands that add data.
     #[default]
@@ -52,7 +51,6 @@ pub enum Policy {
 
 /// Which keys are evicted first.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Criterion {
     /// Those that were used least recently.
     Recency,

@@ -131,17 +131,18 @@ impl Named {
             let has_tls = same.or(listen.first()).and_then(|url| url.has_tls);
             or_else(given, || vec![Url { has_tls, ..own.clone().into() }])
         };
-        let mut urls = Urls::default();
-        urls.advertise_clients =
+        let advertise_clients =
             advertised(&self.advertise_client_urls, &self.listen_client_urls, &own.clients);
-        urls.advertise_peers =
+        let advertise_peers =
             advertised(&self.initial_advertise_peer_urls, &self.listen_peer_urls, &own.peers);
-        urls.listen_clients = or_else(&self.listen_client_urls, || behind(&urls.advertise_clients));
-        urls.listen_peers =
-            or_else(&self.listen_peer_urls, || behind(&looked_up(&urls.advertise_peers)));
-        urls.listen_http.clone_from(&self.listen_client_http_urls);
-        urls.listen_metrics = self.listen_metrics_urls.iter().map(|it| it.or_tls(false)).collect();
-        urls
+        Urls {
+            listen_clients: or_else(&self.listen_client_urls, || behind(&advertise_clients)),
+            listen_peers: or_else(&self.listen_peer_urls, || behind(&looked_up(&advertise_peers))),
+            listen_http: self.listen_client_http_urls.clone(),
+            listen_metrics: self.listen_metrics_urls.iter().map(|it| it.or_tls(false)).collect(),
+            advertise_clients,
+            advertise_peers,
+        }
     }
 }
 

@@ -14,10 +14,8 @@ use crate::urls::Urls;
 pub const LIES: [&str; 8] =
     ["twins", "replay", "view-change", "forge", "censor", "false-state", "clock", "all"];
 
-/// The settings of a node beside its [`Config`](crate::Config). Later versions add fields, so a
-/// program begins with [`Options::default`].
+/// The settings of a node beside its [`Config`](crate::Config).
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Options {
     /// The URLs of this node with their schemes, if the addresses in the `Config` are not enough.
     pub urls: Urls,

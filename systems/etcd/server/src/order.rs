@@ -10,7 +10,6 @@ use crate::error::Error;
 /// The protocol that puts the commands of the store into one order. All nodes of a cluster use the
 /// same one, and the log of a node is of no use to another protocol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum StoreOrder {
     /// Raft, whose members can change while the cluster runs.
     #[default]

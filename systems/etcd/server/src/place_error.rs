@@ -15,7 +15,6 @@ const NOT_ROOT: [&str; 3] = ["user name is empty", "user name not found", "permi
 
 /// The reason why a node finds no place.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum PlaceError {
     /// It cannot start as an added member.
     Claim(ClaimError),
@@ -25,7 +24,6 @@ pub enum PlaceError {
 
 /// The reason why a node cannot start as an added member.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum ClaimError {
     /// No member has the node's URL.
     NotAdded {

@@ -11,7 +11,6 @@ use crate::error::Error;
 /// The URLs of a node. Each scheme decides about TLS, and a URL without one has TLS if the node has
 /// a certificate. An empty list stands for the addresses in the [`Config`](crate::Config).
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Urls {
     /// Where the node listens for clients. A port that is listed with both schemes accepts both.
     pub listen_clients: Vec<Url>,

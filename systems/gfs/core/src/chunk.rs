@@ -24,7 +24,6 @@ pub struct Version {
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
-#[non_exhaustive]
 pub struct Watermark {
     /// The version of a lease.
     pub version: Version,

@@ -25,7 +25,6 @@ pub struct Departure {
 
 /// What the owner of a [`Departure`] does next.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Step {
     /// Asks the master about the chunks from this one on.
     Check(ChunkId),

@@ -140,7 +140,6 @@ pub enum ToChunkserver {
 
 /// The bytes with which a new replica begins.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Content {
     /// These, in a chunk that would be empty.
     Given(Bytes),
@@ -188,7 +187,6 @@ pub struct Receipt {
 
 /// The result of reading a whole replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Verdict {
     /// Its checksums and its length are right.
     Sound,
@@ -203,7 +201,6 @@ pub enum Verdict {
 
 /// Whether a member may be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Removal {
     /// No chunk needs it now.
     Safe,
@@ -247,7 +244,6 @@ pub enum Purpose {
 
 /// A part of the way between two nodes whose link may be cut.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Leg {
     /// The link itself.
     Direct,
@@ -259,7 +255,6 @@ pub enum Leg {
 
 /// What travels on a [`Leg`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Cargo {
     /// Asks for an echo on the same way.
     Probe,

@@ -11,7 +11,6 @@ use crate::contents::{File, Reach};
 
 /// A change that a simulated node saves, and replays after a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Change {
     /// A command by path.
     Names(Box<Command>),

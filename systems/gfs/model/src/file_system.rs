@@ -23,7 +23,6 @@ pub struct FileSystem {
 
 /// The reason why a mutation has had no effect.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Error {
     /// The file is deleted, or read-only.
     NoSuchFile,

@@ -44,7 +44,6 @@ pub const SERVICE_STRING: &str = "synod_service";
 
 /// The settings of a principal.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Account {
     /// Some [`attribute`]s. [`Record::attributes`] adds those that follow from other fields.
     pub attributes: u32,
@@ -77,7 +76,6 @@ pub struct Account {
 
 /// A principal whose keys and account are in the clear.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Record {
     /// The principal. Its encrypted fields are replaced when the record is stored.
     pub principal: Principal,
@@ -91,7 +89,6 @@ pub struct Record {
 
 /// A change of an account. A field with its default value changes nothing.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "Most fields are those of `Account`.")]
 pub struct Modification {
     pub added_attributes: u32,

@@ -92,7 +92,6 @@ pub struct Description {
 
 /// What an administrator sees of an [`Account`](crate::account::Account).
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "The fields are those of the account.")]
 pub struct Standing {
     pub is_disabled: bool,

@@ -5,7 +5,6 @@ use core::net::IpAddr;
 
 /// A request that has ended. Names have their realm, and nothing here is secret.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Event {
     /// The address from which it has come.
     pub address: IpAddr,

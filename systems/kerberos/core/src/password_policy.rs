@@ -19,7 +19,6 @@ const PREFIX: &str = "@policy/";
 
 /// The rules. Periods are in seconds, and 0 sets no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PasswordPolicy {
     /// The period in which a principal cannot change its own password again.
     pub min_life: u32,

@@ -64,7 +64,6 @@ pub enum Obstacle {
 
 /// One atomic call of [`Folders`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Call {
     /// Calls [`Folders::rename`].
     Rename(Place, Place),

@@ -29,7 +29,6 @@ pub struct Shuffle<R> {
 
 /// A worker that has outputs of maps.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Source {
     /// Its address.
     pub address: String,
@@ -41,7 +40,6 @@ pub struct Source {
 
 /// What has become of the first pending map of a [`Source`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Outcome<R> {
     /// Its runs are on this worker's disk.
     Fetched(R),

@@ -91,7 +91,6 @@ pub struct Check {
 
 /// The revisions of an instance, a check or an external node. The store has them as JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Revisions {
     /// The revision that has created it, or 0 until it is written.
     pub created: u64,

@@ -22,7 +22,6 @@ pub struct Access {
 
 /// The reason why a caller is refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Denial {
     /// One of its names is denied.
     Denied,

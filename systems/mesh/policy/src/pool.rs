@@ -21,7 +21,6 @@ pub struct IdleConnections<C> {
 
 /// Why a request has no response on its connection.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum SendError {
     /// It has never left, or the instance guarantees that it has not processed it.
     Unprocessed,

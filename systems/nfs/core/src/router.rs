@@ -12,7 +12,6 @@ use gfs_names::FileId;
 
 /// The times of retries. The default is what a gateway is served with.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Timing {
     /// The time for which a request is repeated. Linux repeats a call after the same time.
     pub patience: Duration,

@@ -21,7 +21,6 @@ pub const MAX_SPAN_BYTES: usize = 1 << 20;
 
 /// The sizes of a node's batches and windows. Only simulations change them, to reach their ends.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Batches {
     /// The pieces that a commit names one by one. Further ones share a span for each range. A
     /// survivor must know the number with which its logs were written.

@@ -56,7 +56,6 @@ pub struct Packed {
 
 /// The facts about [`Packed`] writes that need no unpacking.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Summary {
     /// The first key.
     pub first: Bytes,

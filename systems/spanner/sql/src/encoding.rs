@@ -26,7 +26,6 @@ const MAX_DEPTH: usize = 100;
 
 /// An encoding of text.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum Encoding {
     /// UTF-8.
     #[default]

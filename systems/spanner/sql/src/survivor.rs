@@ -29,7 +29,6 @@ const SKIPPED_SHARE: i128 = 100;
 
 /// The changes that let the recent rows of a survivor stay.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Review {
     /// The keys to set.
     pub rows: Vec<(Bytes, Bytes)>,

@@ -25,7 +25,6 @@ pub type Calls = BTreeMap<(Arc<str>, Arc<str>), usize>;
 
 /// The reason why calls are not counted. A count is never partial.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Uncounted {
     /// A collector has not answered, for this reason.
     Silence(String),

@@ -14,7 +14,6 @@ use crate::{Mutant, TraceId};
 ///
 /// Invariant: each collector that was asked has one answer or one failure.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Answers {
     /// The name of each collector that has answered.
     pub names: Vec<String>,
@@ -57,7 +56,6 @@ enum Phase {
 
 /// The result of a search.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Results {
     /// The outlines of its traces, from each collector.
     pub answers: Vec<Answer>,

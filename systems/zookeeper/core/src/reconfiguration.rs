@@ -35,7 +35,6 @@ pub struct Reconfiguration {
 
 /// The changes that a request needs, and the configuration that they are based on.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Plan {
     /// The last transaction that has changed `/zookeeper/config`.
     pub base: Zxid,

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 
 /// The servers that one node's file lists.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ServerList {
     /// The peer address of each server, by id.
     pub servers: BTreeMap<u64, String>,

@@ -16,9 +16,7 @@ use super::invalid_connections::{connect, frame, hello_with_port, is_closed};
 use super::{CLUSTER, TIMEOUT, TestCluster};
 
 fn with_password(password: &str) -> Access {
-    let mut access = Access::default();
-    access.login_secret = Some(LoginSecret::Password(password.into()));
-    access
+    Access { login_secret: Some(LoginSecret::Password(password.into())), ..Access::default() }
 }
 
 fn start(cluster: &mut TestCluster, index: usize, access: Access) {
@@ -79,8 +77,8 @@ fn the_port_is_open_only_while_the_files_differ() {
     let mut cluster = TestCluster::new(2);
     for (index, file) in files.iter().enumerate() {
         fs::write(file, "old").unwrap();
-        let mut access = Access::default();
-        access.login_secret = Some(LoginSecret::File(file.clone()));
+        let access =
+            Access { login_secret: Some(LoginSecret::File(file.clone())), ..Access::default() };
         start(&mut cluster, index, access);
     }
     talk(&mut cluster);

@@ -15,9 +15,8 @@ fn two_nodes_talk_only_if_they_share_a_token_or_neither_requires_one() {
     for (one, other) in SETTINGS.into_iter().flat_map(|one| SETTINGS.map(|other| (one, other))) {
         let mut cluster = TestCluster::new(2);
         for (index, (token, allows_no_token)) in [one, other].into_iter().enumerate() {
-            let mut access = Access::default();
-            access.token = token.map(Token::fixed);
-            access.allows_no_token = allows_no_token;
+            let access =
+                Access { token: token.map(Token::fixed), allows_no_token, ..Access::default() };
             cluster.start(index);
             cluster.node(index).use_access(access);
         }
@@ -45,8 +44,7 @@ fn a_withdrawn_token_ends_the_connections_of_its_holders() {
     let tokens = [Token::open(file.path()).unwrap(), Token::fixed(&old), Token::fixed(&new)];
     let mut cluster = TestCluster::new(3);
     for (index, token) in tokens.into_iter().enumerate() {
-        let mut access = Access::default();
-        access.token = Some(token);
+        let access = Access { token: Some(token), ..Access::default() };
         cluster.start(index);
         cluster.node(index).use_access(access);
     }

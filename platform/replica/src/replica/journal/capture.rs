@@ -12,7 +12,6 @@ use crate::replica::state::State;
 
 /// What an agent asks of a node. New variants go at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Question {
     /// Asks for the state.
     Base,
@@ -27,7 +26,6 @@ pub enum Question {
 
 /// The first piece of a node's response. New variants go at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Answer {
     /// The records of a base follow.
     Base {

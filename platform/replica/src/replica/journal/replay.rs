@@ -12,7 +12,6 @@ use crate::replica::state::State;
 
 /// Consecutive slots with the same time.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Change {
     /// The position of the last one.
     pub position: u64,

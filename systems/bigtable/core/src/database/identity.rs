@@ -16,7 +16,6 @@ const EPOCHS: u64 = u64::MAX / EPOCH_REVISIONS;
 
 /// The value of the key `ROOT/database`, and the content of a node's file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Identity {
     /// A random number. Each recovery adds 1 to it.
     pub database: u64,

@@ -5,7 +5,6 @@ use alloc::string::String;
 
 /// The reason why a node stops.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Refusal {
     /// The message for the operator.
     pub text: String,
@@ -15,7 +14,6 @@ pub struct Refusal {
 
 /// What an operator does after a refusal.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Remedy {
     /// Stop all servers, and start them with `--recover` and this number.
     Recover(u64),

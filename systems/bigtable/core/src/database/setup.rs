@@ -14,7 +14,6 @@ pub const JOINERS: Range<u64> = 1_000..65_000;
 
 /// The flags and the file of a node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Setup {
     /// The folder in GFS, and the prefix of all keys.
     pub root: String,

@@ -104,7 +104,6 @@ pub struct Selection {
 
 /// Something that happens to the lock service. The operator then follows the servers' advice.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Damage {
     /// The operator makes a backup.
     Backup,

@@ -27,7 +27,6 @@ const MAX_COPIES: usize = 1 << 10;
 
 /// A place among the cells of one family. Places have the order of cells.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[non_exhaustive]
 pub struct Position {
     /// The column.
     pub qualifier: Bytes,

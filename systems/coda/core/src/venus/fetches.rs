@@ -24,7 +24,6 @@ use crate::version::{Id, VersionVector};
 
 /// The part of a blob that a fetch brings into the cache.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Goal {
     /// No bytes, but the places of the holes.
     Layout,

@@ -17,7 +17,6 @@ use crate::version::Id;
 
 /// The result of such a repair.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct TreeRepair {
     /// The number of conflicts that it has repaired.
     pub repaired: usize,

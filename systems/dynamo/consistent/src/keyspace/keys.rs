@@ -78,7 +78,6 @@ pub struct Keyspace {
 
 /// What `INFO` shows of the keys.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Census {
     /// For each database of clients, the number of its keys and of those that expire.
     pub databases: Vec<(u64, u64)>,

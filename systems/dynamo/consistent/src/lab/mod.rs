@@ -110,7 +110,6 @@ impl Family<Node> for Linearizable {
 named! {
     /// What the cluster is used for. Only the usual one leaves the clients a history to check.
     #[derive(Default)]
-    #[non_exhaustive]
     pub enum Scenario {
         /// Clients read and write, with room for all their keys.
         #[default]

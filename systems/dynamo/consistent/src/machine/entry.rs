@@ -18,7 +18,6 @@ const ENTRY_BYTES: usize = 128;
 /// What the leader knows when it proposes a change. Replicas decide nothing by their own clocks or
 /// settings.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Stamp {
     /// The milliseconds since 1970.
     pub now: u64,

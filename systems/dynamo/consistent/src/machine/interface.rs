@@ -10,7 +10,6 @@ use crate::batch::{Batch, Outcome};
 
 /// An entry of the log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Command {
     /// A change, which runs at once unless it has a script or the queue has entries.
     Change(Entry),
@@ -25,7 +24,6 @@ pub enum Command {
 
 /// A batch that only reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Query {
     /// The batch.
     pub batch: Batch,
@@ -37,7 +35,6 @@ pub struct Query {
 
 /// The answer to a command or a query.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Answer {
     /// A batch has this outcome.
     Outcome(Outcome),

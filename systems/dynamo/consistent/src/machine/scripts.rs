@@ -22,7 +22,6 @@ const TOO_LARGE: &str = "TOOLARGE The writes and the reply of a script have at m
 pub struct Engine(pub fn(words: &[Bytes], rights: &Bytes, host: &mut Host<'_>) -> Ending);
 
 /// How a script has ended.
-#[non_exhaustive]
 pub struct Ending {
     /// Its reply, which may be an error. With `Err`, it was stopped, and its writes are dropped.
     pub result: Result<Reply, Reply>,

@@ -21,7 +21,6 @@ pub type ReplicaOperation = Operation<ReplicatedCommand<Command>, ReplicatedQuer
 
 /// A call of a connection.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Call {
     /// Runs a batch.
     Execute(Batch),
@@ -48,7 +47,6 @@ pub enum Call {
 
 /// The response to a call.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Response {
     /// The outcome of a batch.
     Outcome(Outcome),
@@ -72,7 +70,6 @@ pub enum Response {
 
 /// A timer of a server, given those of its order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Timer<T> {
     /// A timer of the replica.
     Member(MembershipTimer<T>),

@@ -24,7 +24,6 @@ pub type Member<O> = Membership<O, Replicated<Store>>;
 
 /// The settings of a node. They count while it leads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// The size of the data from which commands that add some are refused.
     pub max_bytes: u64,

@@ -55,7 +55,6 @@ impl Cluster {
         match self.call_together(node, vec![pipeline(database, line)]).remove(0) {
             Outcome::Done { replies, .. } => replies[0].to_string(),
             Outcome::Aborted(reply) => reply.to_string(),
-            other => panic!("{other}"),
         }
     }
 

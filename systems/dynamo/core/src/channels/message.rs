@@ -17,7 +17,6 @@ pub struct Message {
 
 /// The content of a message.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Body {
     /// New counts of the sender's subscribers. Item 0 has all counts, and opens the session.
     Counts(u64, Counts),
@@ -33,7 +32,6 @@ pub enum Body {
 
 /// What a relay asks of its node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Effect {
     /// Sends a message.
     Send(NodeId, Message),

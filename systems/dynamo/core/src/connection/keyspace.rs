@@ -17,7 +17,6 @@ use crate::request::{Action, Answer};
 const MAX_WIDTH: usize = 32;
 
 /// The keys of one request or one reply.
-#[non_exhaustive]
 pub struct Page {
     /// Their names and types.
     pub keys: Vec<(Bytes, Kind)>,

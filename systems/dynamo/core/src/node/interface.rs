@@ -64,7 +64,6 @@ pub enum Reply {
 
 /// The keys of which a node is a primary.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Census {
     /// Each database that has keys, with their number, the number of those that expire, and the
     /// mean of their remaining milliseconds.

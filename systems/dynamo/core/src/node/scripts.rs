@@ -26,7 +26,6 @@ const BUSY: &str = "BUSY Earlier scripts have taken too long, so this one has no
 pub struct Engine(pub fn(words: &[Bytes], host: &mut Host<'_, '_>) -> Ending);
 
 /// How a script has ended.
-#[non_exhaustive]
 pub struct Ending {
     /// Its reply, which may be an error. With `Err`, it was stopped, and its writes are undone.
     pub result: Result<Reply, Reply>,

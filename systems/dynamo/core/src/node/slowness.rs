@@ -28,7 +28,6 @@ const YIELD_TICKS: u64 = 20;
 
 /// Whether a node coordinates the keys for which it is the first primary.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Stance {
     /// It coordinates them.
     Coordinates,

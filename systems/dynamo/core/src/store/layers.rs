@@ -39,7 +39,6 @@ use crate::key::{Key, Layout};
 
 /// A record about the layers of a replica. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Layering {
     /// Makes a clean key dirty, and ends its amendment. The context has only the key's own part.
     Dirty(State),

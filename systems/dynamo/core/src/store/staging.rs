@@ -17,7 +17,6 @@ use crate::key::Key;
 
 /// A step of the merge of one key. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Staging {
     /// Clones the key.
     Begin,

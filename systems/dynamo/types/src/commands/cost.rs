@@ -14,7 +14,6 @@ const ELEMENT: usize = 256;
 
 /// What a command costs in each of its keys, besides the size of its words.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Cost {
     /// At most this much, and a search in the key.
     Bounded(usize),

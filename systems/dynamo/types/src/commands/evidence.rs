@@ -19,7 +19,6 @@ use crate::object::Object;
 
 /// The primaries of a key that must have answered before a command runs, from few to many.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Evidence {
     /// None. The command merges with anything that they have.
     Nothing,

@@ -11,7 +11,6 @@ pub const DATABASES: u8 = 16;
 
 /// A valid command that gives the value and the expiry of one key to another.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Relocation<'a> {
     /// Its command.
     pub verb: Verb,

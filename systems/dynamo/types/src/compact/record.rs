@@ -28,7 +28,6 @@ const DISTANCE_BYTES: usize = 2;
 
 /// What the records of a map store.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Layout {
     /// A tail. The order is its hash, and the value is empty.
     Members,
@@ -44,7 +43,6 @@ pub enum Layout {
 
 /// The place of a record. Records are sorted by their orders, and then by their tails.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct Key<'a> {
     /// The part that decides most comparisons.
     pub order: u64,

@@ -43,7 +43,6 @@ const OWN: &str = "The bytes come from `Object::pack`.";
 
 /// The facts about an object that a pass over many keys needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Summary {
     /// Its type until it expires.
     pub kind: Option<Kind>,

@@ -47,7 +47,6 @@ enum Phase {
 
 /// The next thing that the driver of a [`Candidate`] does.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Step {
     /// Executes a command. The candidate needs the reply even if its client has given up.
     Write(Command),

@@ -64,7 +64,6 @@ pub struct Event {
 
 /// A request about a stream, whose responses go to an outbox of type `O`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Request<O> {
     /// Opens the stream.
     Open(StreamId, O),
@@ -84,7 +83,6 @@ pub enum Request<O> {
 
 /// A response without its events.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Head {
     /// The watcher's id, or [`NO_WATCHER`].
     pub watcher: i64,
@@ -126,7 +124,6 @@ pub trait Transport<O> {
 
 /// The sizes of batches. The events of one revision stay together, so a batch can be larger.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct BatchLimits {
     /// The number of changes that one turn reads for lagging watchers.
     pub changes: usize,

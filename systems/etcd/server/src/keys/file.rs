@@ -38,7 +38,6 @@ const MAX_BYTES: u64 = 1 << 20;
 
 /// The way in which a quorum signs a statement. Its position is stored in files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Scheme {
     /// A list of Ed25519 signatures, which is faster for a few nodes.
     #[default]

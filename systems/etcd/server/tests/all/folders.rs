@@ -58,8 +58,7 @@ fn serve_over(
     let members = vec![Addresses { clients: clients.into(), peers: peers.into() }];
     let usual = Config::founder(NodeId(0), IDENTITY.cluster, members, data.into());
     let config = Config { checkpoint_bytes: 4096, order, ..usual };
-    let mut options = Options::default();
-    options.wal_folder = wal.map(Into::into);
+    let options = Options { wal_folder: wal.map(Into::into), ..Options::default() };
     let ((stop, stopped), (sender, events)) = (oneshot::channel::<()>(), mpsc::channel());
     let run = move || server::serve(config, options, sender, async { _ = stopped.await });
     let node = thread::spawn(run);

@@ -36,7 +36,6 @@ pub struct DiskArray {
 
 /// The state of a disk, which decides how it is probed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Health {
     /// Its last probe has written to it, and no job has had an error since.
     Sound,

@@ -113,12 +113,7 @@ pub struct Node {
 }
 
 pub fn limits(size: u64, small: usize, files: usize) -> JournalLimits {
-    let mut limits = JournalLimits::default();
-    limits.size = size;
-    limits.small = small;
-    limits.files = files;
-    limits.idle = 1;
-    limits
+    JournalLimits { size, small, files, idle: 1, ..JournalLimits::default() }
 }
 
 impl Node {

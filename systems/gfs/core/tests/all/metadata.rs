@@ -347,8 +347,7 @@ fn nfs_finds_a_log_read_only_with_and_without_a_tail() {
     master.apply(Command::UpgradeTo11);
     master.names(gfs_names::Command::new("/", gfs_names::Change::Upgrade));
     let Slot { chunk, start, .. } = master.lease(file, Target::Record);
-    let mut watermark = Watermark::default();
-    watermark.version = Version { epoch: 1, count: 1 };
+    let watermark = Watermark { version: Version { epoch: 1, count: 1 }, ..Watermark::default() };
     let commit = Commit { owner: Owner { file, start }, chunk, end: 2, time_of_day: 0 };
     master.apply(Command::OpenTail(0, watermark, commit));
     let version = Version { epoch: 1, count: 2 };

@@ -45,7 +45,6 @@ const KEY_USAGE: u32 = 0;
 
 /// The way to MIT's master key.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum MasterSecret {
     /// The content of the stash file.
     Stash(Vec<u8>),
@@ -55,7 +54,6 @@ pub enum MasterSecret {
 
 /// The content of a dump, in the clear.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct Imported {
     /// The name of the realm.
     pub realm: String,

@@ -16,7 +16,6 @@ pub use removal::Removal;
 
 /// Operations on the keys of one agent, which take effect together or not at all.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Transaction {
     /// The agent.
     pub agent: String,

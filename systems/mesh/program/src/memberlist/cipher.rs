@@ -20,7 +20,6 @@ pub struct Keys {
 
 /// The use of unencrypted gossip by an agent with keys.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
-#[non_exhaustive]
 pub enum Plaintext {
     /// Send it and accept it, because some agents have no key yet
     Send,

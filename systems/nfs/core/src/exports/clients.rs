@@ -37,7 +37,6 @@ pub enum Form {
 
 /// The answers of the name services, which the driver of a gateway asks.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-#[non_exhaustive]
 pub struct Hosts {
     /// The addresses of each host name in the exports.
     pub addresses: BTreeMap<String, Vec<IpAddr>>,

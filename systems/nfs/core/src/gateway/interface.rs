@@ -49,7 +49,6 @@ pub enum Effect {
 
 /// A CB_COMPOUND on the back channel of a session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct Callback {
     /// The address and the port of the client.
     pub client: SocketAddr,

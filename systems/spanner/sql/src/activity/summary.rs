@@ -18,7 +18,6 @@ use crate::store::Transaction;
 const CATALOG_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A table.
-#[non_exhaustive]
 pub struct TableSummary {
     /// The number with which all its keys begin.
     pub oid: u32,
@@ -35,7 +34,6 @@ pub struct TableSummary {
 }
 
 /// A session.
-#[non_exhaustive]
 pub struct SessionSummary {
     /// The result of its `pg_backend_pid()`.
     pub process_id: i32,

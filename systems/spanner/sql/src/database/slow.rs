@@ -20,7 +20,6 @@ const MEMORY: i64 = 3600 * 1_000_000;
 
 /// The slow runs of a statement.
 #[derive(Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SlowStatement {
     /// Its text, with `?` for each constant.
     pub text: String,

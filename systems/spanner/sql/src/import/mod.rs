@@ -61,7 +61,6 @@ pub struct Import {
 
 /// The place of the rows of an import.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ImportPlace {
     /// The OID of its temporary schema.
     pub schema: u32,

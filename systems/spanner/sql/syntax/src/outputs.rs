@@ -7,7 +7,6 @@ use crate::parser::{Parser, whole};
 
 /// An item of a select list, with its place in the text.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Output {
     /// Its expression and its alias.
     pub item: Item,

@@ -13,7 +13,6 @@ const FIRST_OID: u32 = 12_400;
 
 /// A collation other than the default.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Collation {
     /// Its name in `pg_collation`.
     pub name: &'static str,

@@ -11,7 +11,6 @@ const EXTRA_FLOAT_DIGITS: RangeInclusive<i8> = -15..=3;
 /// The values of `DateStyle`, `IntervalStyle`, `bytea_output` and `extra_float_digits`, and the
 /// settings of text search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Styles {
     /// The output of dates and timestamps.
     pub date: DateStyle,

@@ -30,7 +30,6 @@ const ROUNDING: f64 = 1.0 + 1e-6;
 
 /// The way in which an operator class finds the terms of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum TermClass {
     /// Each lexeme of a `tsvector`.
     Lexemes,

@@ -70,7 +70,6 @@ pub type Operation = (String, u64);
 /// The place of a trace in the results of a search, which list the highest first. Its *anchor*
 /// decides: the root if that matches, and otherwise the earliest matching span.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Rank {
     /// The start of the anchor.
     pub start: u64,

@@ -180,7 +180,6 @@ pub struct Overview {
 
 /// A session, for operators.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SessionSummary {
     /// Its number.
     pub session: SessionId,
@@ -192,7 +191,6 @@ pub struct SessionSummary {
 
 /// Another member, as the leader sees it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Follower {
     /// Its number.
     pub number: NodeId,

@@ -21,7 +21,6 @@ pub(in crate::node) const BUNDLE_GREETING: Partition = Partition::MAX - 2;
 /// A message about a bundle, which it names by its number. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[allow(missing_docs)] // Each variant explains its fields.
-#[non_exhaustive]
 pub enum BundleMessage {
     /// The answer to a greeting, from the start with this number.
     Hello { boot: u64 },
@@ -45,7 +44,6 @@ pub enum BundleMessage {
 
 /// What a replica has done with a bundle. It never changes its mind, unless the bundle is forced.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Verdict {
     /// It has all the writes on its disk.
     Stored,

@@ -21,7 +21,6 @@ pub(in crate::node) const GREETING: Partition = Partition::MAX;
 
 /// A message between nodes with files. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum FileMessage {
     /// The answer to a greeting.
     Hello,

@@ -42,9 +42,11 @@ impl Node {
 
     /// Ends a step that has read some bytes. Its replica goes on at a place, if there is one.
     pub(super) fn note_scrubbed(&mut self, bytes: u64, next: Option<u64>) {
-        let mut step = Verified::default();
-        step.bytes = bytes;
-        step.next = next.map(|place| OwnedPosition::new(rows::position(&place.to_be_bytes())));
+        let step = Verified {
+            bytes,
+            next: next.map(|place| OwnedPosition::new(rows::position(&place.to_be_bytes()))),
+            ..Verified::default()
+        };
         self.engine.end_scrub_step(step);
     }
 

@@ -14,7 +14,6 @@ use crate::store::Update;
 /// A message about a large key. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[allow(missing_docs)] // Each variant explains its fields.
-#[non_exhaustive]
 pub enum Transfer {
     /// It stands for a repair.
     Outline(Outline),

@@ -76,7 +76,6 @@ pub async fn write(
                 Outcome::Done { mut replies, .. } => replies.swap_remove(0),
                 Outcome::Aborted(Reply::NullArray) => return Ok(None),
                 Outcome::Aborted(error) => error,
-                _ => unexpected(),
             }
         }
         Cluster::Leaderless(node) => {

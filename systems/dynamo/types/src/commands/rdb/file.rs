@@ -34,7 +34,6 @@ const CHECKED_VERSION: u16 = 5;
 
 /// What a file has next.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Event {
     /// A key, with the first piece of its value as our own payload.
     Key {

@@ -73,7 +73,6 @@ pub const UNKNOWN_COUNT: u64 = u64::MAX;
 
 /// The reason why a payload or a file is refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Fault {
     /// It ends early, breaks a rule of the format, or has a wrong checksum.
     Damaged,

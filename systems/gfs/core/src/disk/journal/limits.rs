@@ -4,7 +4,6 @@ use crate::disk::Job;
 
 /// The limits of a journal.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub struct JournalLimits {
     /// The size of its file in bytes.
     pub size: u64,
@@ -28,7 +27,6 @@ impl Default for JournalLimits {
 
 /// The way in which a job must run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Lane {
     /// It goes to [`run`](super::Journal::run).
     Journal,

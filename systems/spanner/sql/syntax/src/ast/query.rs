@@ -267,7 +267,6 @@ pub enum JoinCondition {
 
 /// The options of EXPLAIN.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct ExplainOptions {
     pub analyzes: bool,
     pub has_timing: bool,

@@ -6,7 +6,6 @@ use crate::varint::{put_bytes, put_number, take_bytes, take_number};
 
 /// The place of an encoded value, which is cut into chunks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Pointer<'a> {
     /// The name of the chunks. No other value has it.
     pub id: &'a [u8],
