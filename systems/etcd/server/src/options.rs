@@ -4,22 +4,18 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use node::ELECTION_TIMEOUT;
 use node::peers::Access;
+use node::{ELECTION_TIMEOUT, Timing};
 
 use crate::keys::NodeKeys;
-use crate::order::StoreOrder;
-use crate::timing::Timing;
 use crate::urls::Urls;
 
 /// The names of the ways in which a node can lie, for [`Options::lie`].
 pub const LIES: [&str; 8] =
     ["twins", "replay", "view-change", "forge", "censor", "false-state", "clock", "all"];
 
-/// The settings of a node beside its [`Config`](crate::Config). Later versions add fields, so a
-/// program begins with [`Options::default`].
+/// The settings of a node beside its [`Config`](crate::Config).
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Options {
     /// The URLs of this node with their schemes, if the addresses in the `Config` are not enough.
     pub urls: Urls,
@@ -50,8 +46,6 @@ pub struct Options {
     pub max_streams: Option<u32>,
     /// The timers of the order protocol, if they are not its usual ones.
     pub timing: Option<Timing>,
-    /// The protocol that orders the commands, instead of the one in the `Config`.
-    pub order: Option<StoreOrder>,
     /// The keys of this node, which a Byzantine order needs. Their
     /// [credentials](NodeKeys::credentials) must be those for peers in the `Config`.
     pub keys: Option<NodeKeys>,
@@ -77,7 +71,6 @@ impl Default for Options {
             keepalive_timeout: Duration::from_secs(30),
             max_streams: None,
             timing: None,
-            order: None,
             keys: None,
             lie: None,
         }

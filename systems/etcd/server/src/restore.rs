@@ -8,18 +8,17 @@ use std::path::{Path, PathBuf};
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
 use node::log::Identity;
+use node::{one_per_frame, private};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Base, Members, Position, Raft};
 use protocols_order::zab::{self, Zab};
+use replica::{Command, Machine, Record, Replica, StatePart};
 use store::etcd::Etcd;
-use store::{Command, Machine, Record, Replica, StatePart};
 
 use crate::backup::{Backup, HashCheck};
 use crate::error::Error;
-use crate::event_loop::one_per_frame;
 use crate::log;
-use crate::order::{OrderProtocol, StoreOrder};
-use crate::private;
+use crate::order::StoreOrder;
 
 /// The slot at which the log of a restored cluster begins: it has one command, whose effect is the
 /// content of the backup. All founders restore the same backup, so they agree on that command.
@@ -47,7 +46,7 @@ pub struct Founder {
     /// How many nodes found the cluster.
     pub founders: usize,
     /// The protocol that orders the commands.
-    pub order: OrderProtocol,
+    pub order: StoreOrder,
 }
 
 /// A folder that a restore fills. No node starts in it before [`NewFolder::finish`], even after a
@@ -75,7 +74,7 @@ pub fn check_backup(file: &Path) -> Result<(), Error> {
 pub fn restore(file: &Path, data: &Path, founder: Founder) -> Result<(), Error> {
     let backup = Backup::read(file, HashCheck::Required)?;
     let folder = NewFolder::begin(data)?;
-    folder.fill(&backup, None, founder, founder.order.into())?;
+    folder.fill(&backup, None, founder)?;
     folder.finish()
 }
 
@@ -108,7 +107,7 @@ impl NewFolder {
         NewFolder::check(path)?;
         let before = path.exists().then(|| entries(path)).transpose();
         let before = before.map_err(|error| unwritten(path, &error))?;
-        node::log::create_dir(path).map_err(Error::of_log)?;
+        node::log::create_dir(path).map_err(Error::Log)?;
         // Of two restores, only one creates the mark.
         let mark = private::options().write(true).create_new(true).open(path.join(log::RESTORING));
         mark.map_err(|error| unwritten(path, &error))?;
@@ -117,7 +116,7 @@ impl NewFolder {
     }
 
     /// Writes the log of a founder whose state is the content of a backup. Its segments go to
-    /// `wal`, if that is given. The log is one of `order`, which replaces the founder's.
+    /// `wal`, if that is given.
     ///
     /// # Errors
     /// Fails if the node is not one of the founders, or if the disk fails.
@@ -126,9 +125,8 @@ impl NewFolder {
         backup: &Backup,
         wal: Option<&NewFolder>,
         founder: Founder,
-        order: StoreOrder,
     ) -> Result<(), Error> {
-        let Founder { node: me, founders, .. } = founder;
+        let Founder { node: me, founders, order, .. } = founder;
         if me.index() >= founders || founders > NodeSet::CAPACITY {
             return Err(Error::Backup(format!(
                 "{me} is not one of the cluster's {founders} nodes"
@@ -280,5 +278,5 @@ where
         from = next;
     }
     let records = one_per_frame(replica.checkpoint().records());
-    node::log::create_from_checkpoint(data, wal, owner, records).map_err(Error::of_log)
+    node::log::create_from_checkpoint(data, wal, owner, records).map_err(Error::Log)
 }

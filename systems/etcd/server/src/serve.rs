@@ -9,19 +9,21 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use model::Host;
 use model::order::Order;
+use node::Timing;
 use node::event_loop::{Checkpoints, EventLoop, LoopThread, Network};
+use node::log::Log;
+use node::request_queue::RequestQueue;
 #[cfg(feature = "all-engines")]
 use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{Leases, Raft, Setup};
 use protocols_order::zab::{self, Zab};
-use replica::{Membership, SoleLeader, seat};
+use replica::{Command, Machine, Membership, Replica, SoleLeader, seat};
 #[cfg(feature = "all-engines")]
 use store::byzantine::distrusting;
 #[cfg(feature = "all-engines")]
 use store::etcd::UniformEtcd;
 use store::etcd::{self, Etcd, announce_uniform};
-use store::{Command, Machine, Replica};
 use tokio::runtime::Runtime;
 
 use crate::clients::{self, EtcdService};
@@ -34,16 +36,13 @@ use crate::folder_keys;
 use crate::forced;
 #[cfg(feature = "all-engines")]
 use crate::further_orders::{byzantine, viewstamped};
-use crate::log::Log;
 use crate::open_port::OpenPortWarning;
 use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::ports::Ports;
 use crate::recovery::recover;
-use crate::request_queue::RequestQueue;
 use crate::states::States;
 use crate::status::Status;
-use crate::timing::Timing;
 use crate::watches::Watches;
 
 /// The commands that are put into order.
@@ -58,18 +57,6 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 /// Fails if a port or the data folder cannot be opened, if the log is damaged, or if the disk
 /// fails.
 pub fn serve(
-    config: Config,
-    events: Sender<NodeEvent>,
-    stop: impl Future<Output = ()>,
-) -> Result<(), Error> {
-    serve_with(config, Options::default(), events, stop)
-}
-
-/// Runs a node as [`serve`] does, with further settings.
-///
-/// # Errors
-/// Fails as [`serve`] does.
-pub fn serve_with(
     config: Config,
     options: Options,
     events: Sender<NodeEvent>,
@@ -93,8 +80,7 @@ fn serve_until(
         copies::check_is_no_copy(&config)?;
     }
     data_folder::prepare(&config, &options).map_err(Error::Log)?;
-    let order = config.chosen_order(&options);
-    let config = Config { order: order.nearest(), ..config };
+    let order = config.order;
     match order {
         StoreOrder::Zab => {
             forced::prepare(zab(&config, &options), &SoleLeader::ZAB, &config, &options, &events)?
@@ -189,11 +175,11 @@ where
 {
     let mut ports = Ports::open(&config, &options.urls)?;
     let mut shared = config.of_node(&options);
-    shared.timing = options.timing.map(|timing| timing.0);
-    let open_port = OpenPortWarning::new(&config.tls.to_node(), &options.peer_access, &ports.peers);
+    shared.timing = options.timing;
+    let open_port = OpenPortWarning::new(&config.tls, &options.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
     let (queue, mut setup) = (network.queue.clone(), setup(&config, &options.urls)?);
-    if config.chosen_order(&options).is_byzantine() {
+    if config.order.is_byzantine() {
         setup.founders.iter_mut().chain([&mut setup.own]).for_each(announce_uniform);
     }
     queue.leave_sampling_to_front();
@@ -205,8 +191,7 @@ where
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
-    let (runtime, start) =
-        (start_runtime()?, start_time(config.chosen_order(&options), &options, &log));
+    let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
@@ -215,7 +200,7 @@ where
     let observer = Box::new(StoreObserver::new(&config, status.clone(), events, observe));
     let host = Host::new(config.me, Membership::new(setup, replica));
     let event_loop =
-        EventLoop::new(network, host, log.0, checkpoints, status.node.clone(), observer, start)?;
+        EventLoop::new(network, host, log, checkpoints, status.node.clone(), observer, start)?;
     let mut thread = LoopThread::start(move || event_loop.run())?;
     let service =
         EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);

@@ -47,7 +47,6 @@ enum Phase {
 
 /// The next thing that the driver of a [`Candidate`] does.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
 pub enum Step {
     /// Executes a command. The candidate needs the reply even if its client has given up.
     Write(Command),
@@ -185,8 +184,8 @@ pub fn candidates(name: &[u8]) -> Keys {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Machine;
     use crate::etcd::Etcd;
+    use replica::Machine;
 
     fn get(state: &Etcd, key: &'static str) -> Option<KeyValue> {
         state.pairs(&Range::new(Keys::One(key.into()))).unwrap().next()

@@ -5,9 +5,10 @@ use std::time::{Duration, Instant};
 
 use api::etcd::{self, Error, Header};
 use node::admin::{History, Load, Sample, SurveyCache, Totals};
+use node::request_queue::RequestError;
 use replica::journal::Capture;
+use replica::{Machine, Operation};
 use store::etcd::{Command, Etcd, Keys, Query, Range, Reply};
-use store::{Machine, Operation};
 use tonic::Status as GrpcStatus;
 use tracing::warn;
 
@@ -19,7 +20,6 @@ use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
 use crate::options::Options;
 use crate::order::StoreOrder;
-use crate::request_queue::RequestError;
 use crate::states::States;
 use crate::status::Status;
 use crate::tokens::Tokens;
@@ -109,7 +109,7 @@ impl EtcdService {
 
     /// Returns the protocol that orders the commands.
     pub(crate) fn order(&self) -> StoreOrder {
-        self.config.chosen_order(&self.options)
+        self.config.order
     }
 
     /// Returns the range of times without progress after which a node calls for a new leader.

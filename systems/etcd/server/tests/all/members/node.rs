@@ -15,7 +15,8 @@ use api::etcd::etcdserverpb::{
     StatusRequest,
 };
 use model::{NodeId, NodeSet};
-use server::{Addresses, Config, Error, Listen, NodeEvent, Tls};
+use node::tls::Tls;
+use server::{Addresses, Config, Error, Listen, NodeEvent, Options, open_channel};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tonic::transport::Channel;
@@ -40,7 +41,7 @@ impl Node {
         let own = config.own_addresses().expect("It is a member.").clone();
         let (data, tls) = (config.data.clone(), config.tls.clone());
         let thread = thread::spawn(move || {
-            server::serve(config, sender, async {
+            server::serve(config, Options::default(), sender, async {
                 let _ = stopped.await;
             })
         });
@@ -82,7 +83,7 @@ impl Node {
     }
 
     pub fn channel(&self) -> Channel {
-        let channel = self.tls.channel(&self.tls.client_url(&self.own.clients), TIMEOUT);
+        let channel = open_channel(&self.tls, &self.tls.client_url(&self.own.clients), TIMEOUT);
         channel.expect("The address is valid.")
     }
 
