@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::cluster::{Cluster, FOUNDERS, Step};
 
-/// The time in which an open gate raises the format: it tries once a second. The load of this time
-/// also fills the log beyond a checkpoint.
-const GATE_TIME: Duration = Duration::from_secs(5);
+/// The time in which the cluster's version would rise. The load of this time also fills the log
+/// beyond a checkpoint.
+const RISE_TIME: Duration = Duration::from_secs(5);
 
 /// Upgrades a cluster that runs the older program to `program`.
 pub fn perform(cluster: &mut Cluster<'_>, program: &Path) -> Step {
@@ -16,7 +16,7 @@ pub fn perform(cluster: &mut Cluster<'_>, program: &Path) -> Step {
     restart_in_turn(cluster)?;
     cluster.kill_all()?;
     cluster.start(&FOUNDERS)?;
-    cluster.idle(GATE_TIME)?;
+    cluster.idle(RISE_TIME)?;
 
     // A bad release may crash, so the way back must not need an orderly stop.
     install(cluster, &older, false);
@@ -29,7 +29,7 @@ pub fn perform(cluster: &mut Cluster<'_>, program: &Path) -> Step {
     install(cluster, program, false);
     restart_in_turn(cluster)?;
 
-    // The flag must do no harm to a cluster that has the newest formats.
+    // The flag must do no harm to a cluster that has the newest version.
     install(cluster, program, true);
     cluster.stop(FOUNDERS[0])?;
     cluster.start(&FOUNDERS[..1])
@@ -40,13 +40,13 @@ fn install(cluster: &mut Cluster<'_>, program: &Path, holds_upgrade: bool) {
     cluster.holds_upgrade = holds_upgrade;
 }
 
-/// Restarts all nodes, gives their gates time to open, and checks the data.
+/// Restarts all nodes, gives the version time to rise, and checks the data.
 fn restart_in_turn(cluster: &mut Cluster<'_>) -> Step {
     for node in FOUNDERS {
         cluster.stop(node)?;
         cluster.start(&[node])?;
     }
-    cluster.idle(GATE_TIME)?;
+    cluster.idle(RISE_TIME)?;
     cluster.await_writes()?;
     cluster.check()
 }

@@ -4,7 +4,6 @@
 //! for the original, so a normal restart contacts no peer.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::{fs, thread};
 
 use model::NodeId;
@@ -58,11 +57,6 @@ pub fn note_address(own: &Member, config: &Config) {
         // A node must start on a full disk too. Its next start then asks the others again.
         _ = data_folder::replace(&config.data, FILE, url.as_bytes());
     }
-}
-
-/// Returns whether a directory remembers the address of a start.
-pub fn has_address_note(data: &Path) -> bool {
-    data.join(FILE).exists()
 }
 
 fn last_url(config: &Config) -> Option<String> {

@@ -47,10 +47,6 @@ pub trait System: Args + 'static {
     const SHARED_PORT: Option<(u16, u16)> = None;
     /// The names and versions of its own stored formats, for `--version`.
     const FORMATS: &'static [(&'static str, u64)] = &[];
-    /// The name and version of a format that a node takes at its first start, and that the previous
-    /// release cannot read. `--hold-upgrade` then refuses older data. Any other new format must
-    /// wait while [`Config::holds_upgrade`] is set.
-    const UNHELD_FORMAT: Option<(&'static str, u64)> = None;
     /// The name of its nodes without a seat, for `--role`, if it can have them. Its process must
     /// then stand on [`OverOrder::role`](super::OverOrder::role), and its questions go to
     /// [`answer_with_workers`](super::answer_with_workers).

@@ -117,11 +117,10 @@ impl PeerClient {
         }
     }
 
-    /// Returns the protocol of the node with this URL for peers, if it answers. An earlier release
-    /// does not understand the question, and has only the protocol of this client.
+    /// Returns the protocol of the node with this URL for peers, if it answers.
     pub(super) fn protocol_at(&self, url: &str) -> Option<Protocol> {
         let answer = self.exchange(url, PROTOCOL_QUESTION, LOCAL_TIMEOUT).ok()?;
-        Some(str::from_utf8(&answer).ok().and_then(Protocol::named).unwrap_or(self.engine.protocol))
+        Protocol::named(str::from_utf8(&answer).ok()?)
     }
 
     /// Refuses to add this node to a cluster whose messages it could not read.

@@ -13,8 +13,7 @@ use tokio::sync::oneshot;
 
 use super::join::{LOCAL_TIMEOUT, PeerClient};
 
-/// The beginning of the question and of its answer. JSON follows. An earlier version answers that
-/// it does not understand.
+/// The beginning of the question and of its answer. JSON follows.
 pub(super) const PREFIX: &[u8] = b"addresses ";
 
 /// The pause between two rounds. Members at their listed addresses connect within half of it.

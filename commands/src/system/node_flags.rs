@@ -62,11 +62,6 @@ impl<S: System> NodeFlags<S> {
         self.max_clients.unwrap_or_else(|| open_files::default_clients(USUAL_CLIENTS))
     }
 
-    /// Returns the hold of a node that has started. With an unheld format, it has nothing to hold.
-    pub fn effective_hold(&self) -> HoldFlag {
-        if S::UNHELD_FORMAT.is_some() { HoldFlag::default() } else { self.hold }
-    }
-
     /// Checks these flags and the files that they name, and writes nothing.
     pub fn check(&self) -> Result<(), Failure> {
         self.timing()?;

@@ -15,8 +15,7 @@ use crate::file;
 /// The empty file in the data directory of a node with the preset.
 const MARK: &str = "PRESET";
 
-/// The question that a node with the preset answers with [`YES`]. Earlier releases answer with an
-/// error, and have no preset.
+/// The question that a node with the preset answers with [`YES`].
 pub(super) const QUESTION: &[u8] = br#""preset""#;
 const YES: &[u8] = b"true";
 const NO: &[u8] = b"false";

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::definition::{Replication, System};
 use super::join::PROTOCOL_QUESTION;
 use super::moves::Moves;
-use super::{hold, preset, security};
+use super::{preset, release, security};
 use crate::service::memory;
 use crate::service::systemd::{Readiness, Systemd};
 
@@ -80,9 +80,6 @@ impl Setup {
             Error::Config(format!("cannot open the admin port {admin}: {error}"))
         })?;
         let replication = system.replication();
-        if !node::log::has_log(&config.data) {
-            hold::note_format::<S>(&config.data);
-        }
         let node = node::start(config.clone(), || replication.process(place, own, config), events)?;
         let handle = node.handle();
         handle.status().set_counters(S::COUNTERS);
@@ -95,12 +92,6 @@ impl Setup {
             let _ = stop.await;
             self.systemd.report_stopping();
             handle.stop();
-            std::future::pending().await
-        };
-        let noting = async {
-            // The log of a node that is ready has the first records of this start.
-            handle.ready().await;
-            hold::note_format::<S>(&config.data);
             std::future::pending().await
         };
         let state = replication.state(handle.clone(), own, config);
@@ -117,7 +108,6 @@ impl Setup {
             never = answering => match never {},
             never = console.clone().serve(admin_port) => match never {},
             ended = stopping => ended,
-            ended = noting => ended,
         };
         let _ = timeout(SHUTDOWN_TIMEOUT, serving).await;
         // The state may hold a lock for which other nodes wait.
@@ -238,8 +228,8 @@ async fn answer_questions<S: System>(
                 if question.bytes == preset::QUESTION {
                     return question.answer(preset::answer(&config.data));
                 }
-                if question.bytes == hold::QUESTION {
-                    return question.answer(&hold::answer());
+                if question.bytes == release::QUESTION {
+                    return question.answer(&release::answer());
                 }
                 let Some(question) = security::admit(system, question) else { return };
                 let Some(question) = console.adopt(question).await else { return };

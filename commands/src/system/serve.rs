@@ -25,7 +25,7 @@ use super::node_flags::NodeFlags;
 use super::offered::{Offered, RoleFlag};
 use super::running::Setup;
 use super::workers::check_has_no_worker;
-use super::{hold, preset};
+use super::{preset, release};
 use crate::cluster::cluster_file;
 use crate::failure::Failure;
 use crate::file;
@@ -129,19 +129,18 @@ impl<S: System> Serve<S> {
         let outputs = self.log.open()?;
         let tls = self.flags.tls.of_node(&own.peers.host, &self.data)?;
         let knows_preset = self.find_preset(tls.as_ref())?;
+        let contacts = self.contacts(tls.is_some());
+        release::check_contacts(&self.data, &self.peer_client(tls.as_ref()), &contacts)?;
         let takeover = self.take_over(&own, &interfaces, tls.as_ref())?;
         self.check_founders(&own, tls.as_ref())?;
-        self.check_hold(tls.as_ref())?;
         let place = self.find_place(self.intent(&own, tls.is_some()), &own, tls.as_ref())?;
-        // A contact may have started while this node has waited to join.
-        self.check_hold(tls.as_ref())?;
         self.keep_preset(knows_preset, tls.as_ref())?;
         let mut config = self.config(&place, &interfaces)?;
         config.tls = tls.clone();
         config.timing = timing;
         let member = own.member(tls.is_some());
         if takeover.is_none() {
-            check_is_no_copy(&place, &member, &self.contacts(tls.is_some()), &config)?;
+            check_is_no_copy(&place, &member, &contacts, &config)?;
         }
         note_address(&member, &config);
         let me = place.node;
@@ -161,7 +160,7 @@ impl<S: System> Serve<S> {
             console_password: self.flags.security.secrets().console_password.clone(),
             max_clients: self.flags.max_clients() as usize,
             systemd: Systemd::from_environment(self.with_parent),
-            contacts: self.contacts(tls.is_some()),
+            contacts,
             place,
             config,
         };
@@ -269,7 +268,7 @@ impl<S: System> Serve<S> {
     /// Logs the settings that may be mistakes. `up` reports open peer ports once for all its nodes.
     fn warn_of_settings(&self, known: Vec<String>) {
         let NodeFlags { system, tls, security, .. } = &self.flags;
-        self.flags.effective_hold().log();
+        self.flags.hold.log();
         for text in known.into_iter().chain(system.setting_warnings()) {
             tracing::warn!(event = "setting", "{text}");
         }
@@ -286,7 +285,7 @@ impl<S: System> Serve<S> {
         self.flags.check()?;
         self.flags.system.check_surroundings()?;
         warnings.extend(self.flags.system.setting_warnings());
-        warnings.extend(self.flags.effective_hold().notice());
+        warnings.extend(self.flags.hold.notice());
         warnings.extend(
             self.flags.security.warning(&self.flags.system, &self.flags.tls).map(String::from),
         );
@@ -373,8 +372,8 @@ impl<S: System> Serve<S> {
         })
     }
 
-    /// Refuses the directory of another system, of a whole cluster, of another role, or of a
-    /// release that cannot be held, before anything writes to it.
+    /// Refuses the directory of another system, of a whole cluster or of another role, before
+    /// anything writes to it.
     fn check_directory(&self) -> Result<(), Failure> {
         let checked = node::foreign_folder::check(&self.data, S::NUMBER);
         checked.map_err(|error| Failure::new(error.to_string()))?;
@@ -382,9 +381,6 @@ impl<S: System> Serve<S> {
             let why = "it has the directories of a whole cluster. Start that with `up`, or name \
                        the directory of one node with --data";
             return Err(file::fail(&self.data, why));
-        }
-        if self.flags.hold.hold_upgrade {
-            hold::check_directory::<S>(&self.data)?;
         }
         match (self.role.role.as_deref(), S::WORKER_ROLE) {
             (None, _) => check_has_no_worker(&self.data),
@@ -411,14 +407,6 @@ impl<S: System> Serve<S> {
                  with --join. To found a cluster, give all nodes the same list"
             )))
         })
-    }
-
-    /// Refuses to add a node to a cluster whose upgrade it cannot hold.
-    fn check_hold(&self, tls: Option<&Arc<Credentials>>) -> Result<(), Failure> {
-        if !self.flags.hold.hold_upgrade {
-            return Ok(());
-        }
-        hold::check_contacts::<S>(&self.data, &self.peer_client(tls), &self.contacts(tls.is_some()))
     }
 
     fn peer_client(&self, tls: Option<&Arc<Credentials>>) -> PeerClient {
@@ -504,11 +492,7 @@ impl<S: System> Serve<S> {
         config.max_silence = self.flags.system.max_silence();
         config.routes = self.route.iter().cloned().collect();
         config.peer_access = self.flags.security.peer_access(&self.flags.system, &config.data);
-        config.holds_upgrade = self.flags.effective_hold().hold_upgrade;
-        if config.holds_upgrade {
-            // A sealed port refuses the members of release 4.
-            config.peer_access.login_mark.take_if(|mark| !mark.exists());
-        }
+        config.holds_upgrade = self.flags.hold.hold_upgrade;
         config.checkpoint_bytes = self.checkpoint_bytes.unwrap_or(config.checkpoint_bytes);
         let open = |path| Gate::open(path).map_err(|error| file::fail(path, error));
         config.gate = self.disk_gate.as_deref().map(open).transpose()?.map(Arc::new);

@@ -19,16 +19,6 @@ pub async fn all_members_answer<P: Served>(
     question: &'static [u8],
     accepts: fn(&[u8]) -> bool,
 ) -> bool {
-    all_members_accept(node, config, question, accepts).await
-}
-
-/// The form of [`all_members_answer`] whose test may be a closure.
-pub(super) async fn all_members_accept<P: Served>(
-    node: &Handle<P>,
-    config: &Config,
-    question: &'static [u8],
-    accepts: impl Fn(&[u8]) -> bool + Send + 'static,
-) -> bool {
     let Some(report) = node.report().await else { return false };
     let me = config.me;
     let client = PeerClient::of(config);

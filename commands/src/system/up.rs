@@ -9,7 +9,7 @@ use super::addresses::{ADMIN, loopback};
 use super::definition::{Replication, System};
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, WorkersFlag};
-use super::{hold, preset};
+use super::preset;
 use crate::cluster::up::{Cluster, UpFlags};
 use crate::cluster::{cluster_file, supervisor, workers};
 use crate::failure::Failure;
@@ -45,7 +45,6 @@ impl<S: System> Up<S> {
             let checked = node::foreign_folder::check(directory, S::NUMBER);
             checked.map_err(|error| Failure::new(error.to_string()))?;
         }
-        self.check_hold()?;
         node_flags.extend(self.stored_preset()?);
         let number = cluster_file::open(&flags.data, flags.nodes, None)?;
         self.node.export.pass_down();
@@ -83,16 +82,6 @@ impl<S: System> Up<S> {
         UpFlags { nodes, data: self.cluster.data.clone(), ..self.cluster }
     }
 
-    /// Fails before any node starts if one of them cannot hold the upgrade.
-    fn check_hold(&self) -> Result<(), Failure> {
-        if self.node.hold.hold_upgrade {
-            for node in 0..self.cluster.nodes {
-                hold::check_directory::<S>(&self.cluster.data.join(format!("n{node}")))?;
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the switch of a preset that only the data has, for a node that has lost its own.
     fn stored_preset(&self) -> Result<Option<String>, Failure> {
         let Some(switch) = self.node.system.preset() else { return Ok(None) };
@@ -112,7 +101,6 @@ impl<S: System> Up<S> {
     /// Checks all flags and the files that they name. Returns what would run.
     pub fn check(&self, warnings: &mut Vec<String>) -> Result<String, Failure> {
         self.node.check()?;
-        self.check_hold()?;
         self.stored_preset()?;
         self.with_workers().check(warnings)
     }

@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use served::Served;
 
 use super::join::{CALL_TIMEOUT, OperationOf, PeerClient, answer_member_question};
-use super::survey::all_members_answer;
 use crate::failure::Failure;
 use crate::file;
 
@@ -45,8 +44,8 @@ struct Stored {
     place: Place,
 }
 
-/// The answer to a question about workers. It has the form of a [`Response`] if it fails, as the
-/// answer of an earlier version does.
+/// The answer to a question about workers. It has the form of a [`Response`] if it fails, as
+/// the answer of a system without workers does.
 #[derive(Serialize, Deserialize)]
 enum Answer {
     Numbered(Place),
@@ -135,9 +134,9 @@ impl PeerClient {
         Ok(place)
     }
 
-    /// Returns all workers, as the node with this peer URL lists them. An earlier version has none.
+    /// Returns all workers, as the node with this peer URL lists them.
     pub(super) fn workers(&self, url: &str) -> Result<Vec<(NodeId, Registration)>, String> {
-        // An earlier version with logins denies the question.
+        // A system without workers answers something else.
         let knows_workers = self.exchange(url, PROBE, CALL_TIMEOUT).is_ok_and(|it| it == PROBE);
         let mut workers = Vec::new();
         let mut next = knows_workers.then_some(NodeId(0));
@@ -167,7 +166,7 @@ impl PeerClient {
             if Instant::now() >= deadline {
                 return Err(Failure::new(format!(
                     "cannot join the cluster: {}. Check that these are the peer addresses of \
-                     full members, and that their version knows workers",
+                     full members",
                     failures.join("; ")
                 )));
             }
@@ -192,12 +191,6 @@ where
         return Err(Denial::NotReady.to_string());
     }
     let members = listing::<M, P>(None, config, node).await?.members;
-    // An earlier version cannot read the log after the first number.
-    let is_first =
-        matches!(page::<M, P>(NodeId(0), node).await?, Answer::Page(it, _) if it.is_empty());
-    if is_first && !all_members_answer(node, config, PROBE, |answer| answer == PROBE).await {
-        return Err("the first worker needs all members running, in a version with workers".into());
-    }
     let refusal =
         |_| format!("a cluster has at most {MAX_WORKERS} workers at a time, and 32767 in its life");
     let number = change::<M, P>(WorkerChange::Allocate, node).await?.map_err(refusal)?;
@@ -209,7 +202,6 @@ where
     M: HasWorkers,
     P: Served<Call: From<OperationOf<M>>, Reply: TryInto<ReplicatedReply<M::Reply>>>,
 {
-    // Without any worker, an earlier version may still have to read the log.
     let is_listed = |(first, _): &(NodeId, Registration)| *first == worker;
     if !matches!(page::<M, P>(worker, node).await?, Answer::Page(it, _) if it.iter().any(is_listed))
     {

@@ -61,8 +61,8 @@ pub struct Config {
     pub has_workers: bool,
     /// The most members that vote, unless all do.
     pub max_voters: Option<usize>,
-    /// Whether the node writes only what the previous release reads, and keeps its peers from
-    /// writing anything else.
+    /// Whether the node writes only what the previous release reads, and keeps the cluster's
+    /// [version](served::Version) from rising.
     pub holds_upgrade: bool,
     /// The faults that a test injects into this node.
     pub gate: Option<Arc<Gate>>,

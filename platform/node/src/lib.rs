@@ -51,6 +51,7 @@ mod trace;
 mod traces;
 pub mod traffic;
 mod url;
+pub mod version;
 
 pub use address::{Address, Resolver};
 pub use config::{Config, DEFAULT_CHECKPOINT_BYTES};

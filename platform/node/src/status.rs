@@ -1,12 +1,12 @@
 //! The status of a node. The event loop writes it, and other threads read it.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
 use model::NodeId;
-use served::Report;
+use served::{Report, Version};
 use tokio::sync::{SetOnce, oneshot};
 
 use crate::contacts::Contacts;
@@ -24,6 +24,8 @@ pub struct Status {
     /// Set once the process can serve clients.
     ready: SetOnce<()>,
     health: Arc<Health>,
+    /// The number of the cluster's version, or 0 while that has not risen.
+    version: AtomicU8,
     term: AtomicU64,
     /// The leader's number plus one, or 0 if no leader is known.
     leader: AtomicU64,
@@ -108,6 +110,15 @@ impl Status {
     /// Returns the state of the disk and the clock, and of the services that the node stands on.
     pub fn health(&self) -> &Arc<Health> {
         &self.health
+    }
+
+    /// Returns the cluster's version, as far as this node knows it.
+    pub fn version(&self) -> Version {
+        Version(self.version.load(Ordering::Relaxed)).max(Version::PREVIOUS)
+    }
+
+    pub(crate) fn set_version(&self, version: Version) {
+        self.version.store(version.0, Ordering::Relaxed);
     }
 
     /// Sets the term, and its leader if the node knows it.

@@ -7,6 +7,8 @@ use core::fmt::{self, Display};
 use model::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::Version;
+
 /// What a node passes to its process.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Input<C> {
@@ -44,6 +46,8 @@ pub enum Connection {
         /// Its number in that cluster.
         member: NodeId,
     },
+    /// The cluster has this version. Until then, a process assumes [`Version::PREVIOUS`].
+    Reached(Version),
 }
 
 /// What a process asks of its node.
@@ -136,6 +140,7 @@ impl<C: Display> Display for Input<C> {
             Input::Connection(Connection::Foreigner { cluster, member }) => {
                 write!(f, "{member} of cluster {cluster:x} connects")
             }
+            Input::Connection(Connection::Reached(version)) => write!(f, "version {version}"),
             Input::Transfer(member) => write!(f, "transfer to {member}"),
             Input::Stop => f.write_str("stop"),
         }

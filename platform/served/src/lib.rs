@@ -9,6 +9,7 @@ extern crate alloc;
 mod hello;
 mod interface;
 mod report;
+mod version;
 
 use alloc::string::String;
 
@@ -17,6 +18,7 @@ use model::{NodeId, Process, Value};
 pub use hello::{Hello, Refusal};
 pub use interface::{Connection, Exit, Input, Output, Peer, Peers};
 pub use report::{Member, Report};
+pub use version::{ClusterVersion, Statement, Version, Witness};
 
 /// The lowest number of a *worker*, a member without a seat, in a system that has them.
 pub const FIRST_WORKER: NodeId = NodeId(1 << 15);

@@ -7,7 +7,7 @@
 //! The follower's configuration may lack a change that the leader has appended later. The leader
 //! could have counted the same two copies before that change, so this is safe too.
 //!
-//! The acknowledgement is Raft's `AppendReply`, which a follower of an earlier release ignores.
+//! The acknowledgement is Raft's `AppendReply`.
 
 use model::order::Order;
 use model::{NodeId, NodeSet, Out, Process};

@@ -48,7 +48,7 @@ impl Contact {
     /// Reads the answer of a member, if there is one.
     pub fn from_answer(answer: Option<&[u8]>, cluster: u64, member: &MemberState) -> Contact {
         match answer.map(serde_json::from_slice::<NodeReport>) {
-            // An earlier release refuses the question with JSON that has none of these fields.
+            // A refusal is JSON that has none of these fields.
             Some(Ok(report)) if report.version.is_empty() => Contact::OtherRelease,
             Some(Ok(report)) if (report.cluster, report.node) == (cluster, member.number) => {
                 Contact::Reported(Box::new(report))

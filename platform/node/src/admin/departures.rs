@@ -2,7 +2,7 @@
 //! without this record the console would soon forget a dead one.
 //!
 //! Such a node sends the members a [`Notice`] when it starts, and when it is stopped or removed. A
-//! member that misses the second notice reports a failure. Release 3 sends no notices.
+//! member that misses the second notice reports a failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

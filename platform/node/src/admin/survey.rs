@@ -130,7 +130,7 @@ fn ask(
             let Some(address) = url.address() else { continue };
             let bytes = match peer_access.ask(address, tls.as_deref(), engine, &question, TIMEOUT) {
                 Ok(bytes) => bytes,
-                // An earlier release with logins denies the questions that it does not know.
+                // The member runs, but has other secrets.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => Vec::new(),
                 Err(_) => continue,
             };

@@ -13,18 +13,19 @@ use super::disk::Disk;
 use super::disk_guard::INTERVAL;
 use super::timers::Timers;
 use crate::encoding::encode;
-use crate::health::Vitals;
 use crate::log::LogError;
 use crate::peers::Peers;
 use crate::status::Status;
 use crate::traces::name_of;
-use crate::traces::trailer::{self, Tag};
+use crate::traces::trailer::{self, NodeState, Tag};
+use crate::version::VersionKeeper;
 
 /// The environment of the process.
 pub struct Environment<P: Served> {
     pub disk: Disk,
     pub peers: Peers,
     pub status: Arc<Status>,
+    pub version: VersionKeeper,
     pub notices: CommitNotices<P::Message>,
     pub timers: Timers<P::Timer>,
     /// Picks the durations of timers.
@@ -41,7 +42,7 @@ pub struct Environment<P: Served> {
     pub outbox: Option<Vec<(NodeId, P::Message)>>,
     /// Whether only timers have caused the current step.
     pub is_timed: bool,
-    /// The peers that have got this node's vitals since `informed_since`.
+    /// The peers that have got this node's state since `informed_since`.
     pub informed: Vec<NodeId>,
     pub informed_since: Instant,
 }
@@ -69,20 +70,23 @@ impl<P: Served> Environment<P> {
     }
 
     fn transmit(&mut self, to: NodeId, message: &impl Serialize, tags: &[Tag]) {
-        let vitals = self.take_due_vitals(to);
+        if self.version.core.refuses(to) {
+            return;
+        }
+        let state = self.take_due_state(to);
         let seated = (!self.peers.is_worker(to)).then_some(to);
         self.peers.send(to, |buffer| {
             let start = buffer.len();
             encode(message, buffer);
-            if !tags.is_empty() || vitals.is_some() {
-                trailer::append(tags, vitals, buffer.len() - start, buffer);
+            if !tags.is_empty() || state.is_some() {
+                trailer::append(tags, state, buffer.len() - start, buffer);
             }
             self.status.traffic.note_sent(seated, buffer.len() - start);
         });
     }
 
-    /// Returns this node's vitals, unless the peer has recent ones.
-    fn take_due_vitals(&mut self, to: NodeId) -> Option<Vitals> {
+    /// Returns this node's state, unless the peer has got it recently.
+    fn take_due_state(&mut self, to: NodeId) -> Option<NodeState> {
         if self.now - self.informed_since >= INTERVAL {
             self.informed_since = self.now;
             self.informed.clear();
@@ -91,7 +95,10 @@ impl<P: Served> Environment<P> {
             return None;
         }
         self.informed.push(to);
-        Some(self.status.health().vitals())
+        Some(NodeState {
+            vitals: self.status.health().vitals(),
+            version: self.version.core.statement(),
+        })
     }
 }
 

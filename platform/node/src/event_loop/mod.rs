@@ -15,6 +15,7 @@ mod disk_guard;
 mod environment;
 mod network;
 mod observer;
+mod peer_input;
 mod routes;
 mod stopping;
 mod thread;
@@ -29,7 +30,7 @@ use std::time::{Duration, Instant};
 
 use mio::{Events, Poll};
 use model::{Choices, Event as Step, Host, NodeId, Out, Random};
-use served::{Connection, Exit, Input, Output, Served};
+use served::{Exit, Input, Output, Served};
 use spans::Context;
 
 use crate::encoding::one_per_frame;
@@ -40,8 +41,7 @@ use crate::recovery::encode_summary;
 use crate::request_queue::{RequestError, RequestQueue, Response};
 use crate::status::Status;
 use crate::trace::Tracer;
-use crate::traces::trailer::{self, Trailer};
-use crate::traces::{Cause, Visits};
+use crate::traces::{Cause, Visits, trailer};
 use batching::Batching;
 pub use checkpoints::{Checkpoints, WriteCheckpoint};
 use clock::Clock;
@@ -68,9 +68,6 @@ const MAX_POLL_EVENTS: usize = 256;
 /// a heartbeat interval, so that expensive requests do not cause elections. The remaining requests
 /// wait for the next iteration.
 const REQUEST_TIME_SLICE: Duration = Duration::from_millis(5);
-
-/// The shortest time between two reports of unreadable messages, so that no peer can fill the log.
-const UNREADABLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A running node: a process with its log, peers, timers and clients.
 pub struct EventLoop<P: Served> {
@@ -127,7 +124,7 @@ impl<P: Served> EventLoop<P> {
     ) -> Result<Self, Error> {
         let data = log.dir().to_owned();
         refuse_stale_log(&data)?;
-        let Network { poll, queue, peers, routes, stop_timeout } = network;
+        let Network { poll, queue, peers, routes, stop_timeout, version } = network;
         let (waker, clock, seed) = (queue.clone(), Clock::new(start, log.gate()), seed());
         let wake = move || waker.wake();
         let progress = host.process().progress();
@@ -139,6 +136,7 @@ impl<P: Served> EventLoop<P> {
             disk: Disk::start(log, status.clone(), wake.clone()).map_err(Error::System)?,
             peers,
             status: status.clone(),
+            version,
             notices: CommitNotices::new(P::is_commit_notice),
             timers: Timers::new(),
             random: Random::child(seed, "timers"),
@@ -203,6 +201,7 @@ impl<P: Served> EventLoop<P> {
         // As in the simulator, a process can tell its starts apart by their times.
         self.read_clock();
         self.host.step(Step::Start, &mut self.out, &mut self.environment);
+        self.follow_version();
         self.flush(false)?;
         while self.exit.is_none() && !self.stage.is_over(self.environment.now) {
             self.begin_work();
@@ -230,6 +229,7 @@ impl<P: Served> EventLoop<P> {
                 self.environment.is_timed = false;
             }
             self.follow_connections();
+            self.follow_version();
             self.finish_work();
             let submitted = self.queue.take_with_traces(&mut requests, &mut self.visits.queued);
             if let Some((id, call)) = requests.first() {
@@ -297,51 +297,6 @@ impl<P: Served> EventLoop<P> {
         while self.host.step_loopback(&mut self.out, &mut self.environment) {}
         if let Some(watch) = watch {
             self.end_watch(watch, Cause::Input);
-        }
-    }
-
-    /// Passes the message of a peer to the process, if it could be decoded.
-    fn process_message(&mut self, from: NodeId, message: Option<(P::Message, Trailer)>) {
-        let Some((message, Trailer { tags, vitals })) = message else {
-            let now = self.environment.now;
-            if self.unreadable_at.is_none_or(|at| now - at >= UNREADABLE_INTERVAL) {
-                self.unreadable_at = Some(now);
-                self.observer.report(Event::UnreadableMessage(from));
-            }
-            return;
-        };
-        if let Some(vitals) = vitals {
-            self.status.health().note_vitals(from, vitals);
-        }
-        if P::awaits_commit(&message) {
-            self.environment.notices.note_forward(from, self.environment.now);
-        }
-        self.inputs.note(!tags.is_empty());
-        if !tags.is_empty() {
-            self.visits.receive(from, tags, &message, P::awaits_commit(&message));
-        }
-        self.step(Step::Message(from, message));
-    }
-
-    fn note_partial_messages(&mut self) {
-        let EventLoop { host, out, environment, .. } = self;
-        while let Some(from) = environment.peers.take_partial_sender() {
-            host.run(|process, out| process.note_partial_message(from, out), out, environment);
-        }
-    }
-
-    /// Follows names to new addresses, and passes the news of the connections to the process.
-    fn follow_connections(&mut self) {
-        if let Some(routes) = self.routes.take_changed(&self.environment.peers) {
-            self.environment.peers.set_routes(routes);
-        }
-        while let Some(news) = self.reported.take_news(&self.environment.peers) {
-            if let Connection::Connected(peers) = &news {
-                self.status.set_connected([&peers[..], &[self.host.me()]].concat());
-            } else if let Connection::RemovedBy(_) = news {
-                self.status.set_dismissed();
-            }
-            self.step(Step::Request(Input::Connection(news)));
         }
     }
 
@@ -515,6 +470,7 @@ impl<P: Served> EventLoop<P> {
         let mut numbers: Vec<NodeId> = members.iter().map(|peer| peer.member).collect();
         numbers.retain(|number| !self.environment.peers.is_worker(*number));
         self.status.traffic.retain(&numbers);
+        self.environment.version.core.set_members(&numbers);
         self.disk_guard.note_roles(&self.host.process().report(), self.status.health());
         self.status.health().set_peers(&numbers);
         self.status.contacts.retain(&numbers);

@@ -15,6 +15,7 @@ use crate::error::Error;
 use crate::peers::Peers;
 use crate::request_queue::RequestQueue;
 use crate::timing::request_timeout;
+use crate::version::VersionKeeper;
 
 /// The poll token of the request queue. The tokens of the peers follow it.
 const QUEUE_TOKEN: Token = Token(0);
@@ -36,18 +37,21 @@ pub struct Network<C, R> {
     /// The time that the process has to hand its duties over when the node is asked to stop. A
     /// transfer of the leadership takes two round trips and two syncs.
     pub stop_timeout: Duration,
+    /// The version of the cluster.
+    pub version: VersionKeeper,
 }
 
 impl<C: Send + 'static, R: Send + 'static> Network<C, R> {
     /// Takes the open ports for peers, each with whether it has TLS.
     ///
     /// # Errors
-    /// Fails if the operating system refuses a poll or a thread, or if no member can have the
-    /// node's number.
+    /// Fails if the operating system refuses a poll or a thread, if no member can have the node's
+    /// number, or if the cluster has a later version than this program.
     pub fn new(config: &Config, ports: Vec<(TcpListener, bool)>) -> Result<Network<C, R>, Error> {
         if config.me == NodeId(u16::MAX) {
             return Err(Error::Config(format!("the number of a node must be below {}", u16::MAX)));
         }
+        let version = VersionKeeper::open(config)?;
         let election_timeout = config.election_timeout();
         let poll = Poll::new().map_err(Error::System)?;
         let waker = Waker::new(poll.registry(), QUEUE_TOKEN).map_err(Error::System)?;
@@ -73,7 +77,7 @@ impl<C: Send + 'static, R: Send + 'static> Network<C, R> {
         }
         let routes = Routes::new(resolver, config.routes.clone());
         let stop_timeout = election_timeout.end.min(MAX_STOP_TIMEOUT);
-        Ok(Network { poll, queue, peers, routes, stop_timeout })
+        Ok(Network { poll, queue, peers, routes, stop_timeout, version })
     }
 }
 

@@ -19,8 +19,7 @@ pub struct Vitals {
     pub is_clock_wrong: bool,
     /// Its time in milliseconds since 1970.
     pub time: u64,
-    /// The recent median of its syncs. It travels after the others, where earlier versions stop.
-    #[serde(skip)]
+    /// The recent median of its syncs.
     pub sync_time: Option<Duration>,
 }
 
@@ -29,7 +28,7 @@ pub struct Vitals {
 pub struct Peer {
     pub member: NodeId,
     pub is_connected: bool,
-    /// Its last vitals. An earlier version sends none, and counts as healthy.
+    /// Its last vitals. Until it sends any, it counts as healthy.
     pub vitals: Vitals,
     /// The distance between the two clocks, if those vitals are recent.
     pub skew: Option<Duration>,

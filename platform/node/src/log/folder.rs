@@ -20,7 +20,8 @@
 //!   that has joined; other systems have the third.
 //! - `peer-url`: the peer URL of the last start, at which a copy of the directory looks for its
 //!   original. It may be missing.
-//! - `FORMAT-6`: an empty marker: the log has this version of a format that no upgrade can hold.
+//! - `version.json`: the cluster's [version](crate::version), once that has risen.
+//! - `FORMAT-6`: an empty marker of release 5, which this program neither writes nor reads.
 //! - `keys.fingerprint`: identifies the keys of a Byzantine engine.
 //! - `rejoining`, `learner`: empty markers: the node is rejoining as a new member; it was a learner
 //!   before.

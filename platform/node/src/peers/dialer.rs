@@ -53,8 +53,6 @@ impl Dialer<'_> {
                 let why = if has_token { proof::NO_TOKEN } else { proof::NO_SECRET };
                 Err(io::Error::new(ErrorKind::PermissionDenied, why))
             }
-            // An earlier version closes a connection that begins with a proof.
-            Err(error) if is_closed(&error) && !is_required => self.connect(),
             // TLS says what is wrong with a certificate.
             Err(error) if error.kind() == ErrorKind::InvalidData => Err(error),
             Err(_) => Err(io::Error::other(NO_ANSWER)),

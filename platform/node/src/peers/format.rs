@@ -42,7 +42,8 @@
 //! tag begins an exchange with its context, or ends one with the spans of its sender.
 //!
 //! Every 100 ms, the sender's vitals follow that list, which may be empty: whether its disk is
-//! full, which member's disk stops all writes, whether it doubts its clock, and its time. A node
+//! full, which member's disk stops all writes, whether it doubts its clock, its time, and the
+//! median of its syncs. Its [statement](served::Statement) about versions comes last. A node
 //! ignores what it cannot read after a message, so trailers need no new version.
 
 use std::fmt;

@@ -2,8 +2,7 @@
 //!
 //! The question begins with a hello without a cluster, a sender or a recipient. If its port is not
 //! 0, one frame follows; otherwise the question is empty. The answer is one frame, and then the
-//! connection ends. TLS protects it like any other connection between peers. An earlier version
-//! takes the hello for that of another cluster, and closes the connection.
+//! connection ends. TLS protects it like any other connection between peers.
 //!
 //! A system can also keep the connection after an empty answer, for bulk data that must not delay
 //! the messages between peers; see [`open_channel`].

@@ -1,7 +1,7 @@
 //! Keeps strangers from posing as members where clients must log in, but the nodes have neither a
 //! token nor certificates. The members then prove the secret of the logins to each other.
 //!
-//! A rightful member may be unable to: it runs an earlier release, or its copy of the file differs
+//! A rightful member may be unable to: it has switched to a token, or its copy of the file differs
 //! while an operator replaces the copies one by one. So a node admits callers without a proof while
 //! it knows of such a member. It does not believe a caller about that. It learns it on its own
 //! connection to the address that the cluster lists for the member.
@@ -179,8 +179,8 @@ fn log_change(open_for: Option<NodeId>) {
         Some(member) => tracing::warn!(
             event = "peer-port",
             "{member} does not prove this node's file of logins, so anybody who reaches the peer \
-             port can pose as a member. Make the files identical, or finish the upgrade or the \
-             switch to --peer-token-file"
+             port can pose as a member. Make the files identical, or finish the switch to \
+             --peer-token-file"
         ),
         None => tracing::info!(event = "peer-port", "members must prove the file of logins again"),
     }

@@ -284,7 +284,7 @@ impl Peers {
             Some(credentials) if !credentials.policy().allows_plain_peers => Mode::Tls,
             Some(_) => Mode::ByScheme { prefers_tls: self.listeners.has_tls() },
         };
-        let attempts = route.attempts(mode, &self.access);
+        let attempts = route.attempts(mode);
         if let Some(connection) = self.outbound.iter_mut().find(|c| c.peer == peer) {
             connection.move_to(attempts);
             return Some(());

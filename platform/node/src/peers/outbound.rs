@@ -13,7 +13,6 @@
 //!
 //! Each timeout is at least the election timeout plus one second.
 
-use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -86,7 +85,7 @@ pub(super) enum PeerSecret {
     Same,
     /// The peer has another secret, or none.
     Other,
-    /// The peer connects without a proof, as earlier releases do.
+    /// The peer connects without that proof, because it has a token or certificates.
     NeverProven,
 }
 
@@ -119,9 +118,6 @@ pub(super) struct OutboundConnection {
     pub secret: PeerSecret,
     /// Whether the peer has demanded a secret since the caller last cleared this.
     pub was_denied: bool,
-    /// The ways to connect on which the peer has not finished the handshake. It may run release 3,
-    /// so the next attempt there begins with the hello.
-    without_handshake: BTreeSet<usize>,
     /// The time that every timeout lasts at least.
     min_timeout: Duration,
     state: State,
@@ -165,7 +161,6 @@ impl OutboundConnection {
             requires_logins: false,
             secret: PeerSecret::Unknown,
             was_denied: false,
-            without_handshake: BTreeSet::new(),
             min_timeout,
             state: State::Disconnected(None),
             retry_delay: Duration::ZERO,
@@ -315,7 +310,6 @@ impl OutboundConnection {
         }
         self.attempts = attempts;
         self.attempt = 0;
-        self.without_handshake.clear();
     }
 
     /// Connects at the next tick, because the peer is known to be up.
@@ -329,11 +323,6 @@ impl OutboundConnection {
     /// Drops the connection and its queue, and increases the delay before the next attempt. That
     /// takes the next way to connect, unless this one has worked.
     pub fn close(&mut self) {
-        let is_in_handshake =
-            matches!(self.state, State::AwaitingHello(..)) && self.handshake.is_some();
-        if self.proves_logins && is_in_handshake {
-            self.without_handshake.insert(self.attempt);
-        }
         if !self.is_connected() {
             self.attempt = (self.attempt + 1) % self.attempts.len();
         }
@@ -350,10 +339,8 @@ impl OutboundConnection {
     }
 
     fn connect(&mut self, registry: &Registry) -> Result<(), CloseReason> {
-        let Attempt { target, has_tls, has_proof } = &self.attempts[self.attempt];
-        let may_omit = !self.requires_logins && self.without_handshake.contains(&self.attempt);
-        let proves_logins = self.proves_logins && !may_omit;
-        self.handshake = (*has_proof || proves_logins).then(|| {
+        let Attempt { target, has_tls } = &self.attempts[self.attempt];
+        self.handshake = (self.access.token.is_some() || self.proves_logins).then(|| {
             Caller::new(self.access.keys(), proof::digest(&self.hello, &[]), proof::random())
         });
         self.address = target.address;
@@ -431,7 +418,7 @@ impl OutboundConnection {
                     }
                     continue;
                 }
-                self.note_response(&block)?;
+                self.note_response(&block);
                 self.check_hello(&block)?;
                 let state = std::mem::replace(&mut self.state, State::Disconnected(None));
                 if let State::AwaitingHello(stream, ..) = state {
@@ -452,31 +439,25 @@ impl OutboundConnection {
         if !is_proven {
             self.secret = PeerSecret::Other;
         } else if self.secret != PeerSecret::NeverProven {
-            // An earlier release passes the handshake too. Only its response tells it apart.
+            // Such a peer passes the handshake too. Only its response tells it apart.
             self.secret = PeerSecret::Same;
         }
     }
 
-    /// Notes whether the peer proves the secret of the logins. Fails if it does, or demands that,
-    /// after this node has omitted the handshake: the next attempt then has one.
-    fn note_response(&mut self, block: &Block) -> Result<(), CloseReason> {
+    /// Notes whether the peer proves the secret of the logins.
+    fn note_response(&mut self, block: &Block) {
         if !self.proves_logins {
-            return Ok(());
+            return;
         }
         self.was_denied = *block == DENIAL;
         let is_welcome = |hello: &Hello| hello.from == self.peer && hello.to == self.hello.from;
         let response = Hello::decode(block).ok().filter(is_welcome);
         let uses_logins = self.was_denied || response.is_some_and(|it| it.port == PROVES_LOGINS);
-        if uses_logins && self.without_handshake.remove(&self.attempt) {
-            self.retry_delay = MIN_RETRY_DELAY;
-            return Err(CloseReason::Io("the handshake must be repeated".into()));
-        }
         if uses_logins && self.secret == PeerSecret::NeverProven {
             self.secret = PeerSecret::Same;
         } else if !uses_logins && response.is_some() {
             self.secret = PeerSecret::NeverProven;
         }
-        Ok(())
     }
 
     /// Checks that the hello comes from the expected peer and is addressed to this node.

@@ -16,9 +16,6 @@
 //! A proof is the HMAC-SHA-256 of the opening, the challenge, the digest, and one byte: 0 for the
 //! caller, 1 for the listener. Later frames are not signed. A listener refuses a request that lacks
 //! a required proof with 32 bytes that begin with `SYNODDEN`. The empty question needs no proof.
-//!
-//! Release 3 closes the connection after the opening. A caller that does not require the
-//! token then connects again without it.
 
 use aws_lc_rs::digest::{self, SHA256};
 use aws_lc_rs::hmac::{self, Key};

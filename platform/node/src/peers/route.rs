@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use super::access::Access;
 use crate::address::Address;
 use crate::url::Url;
 
@@ -49,8 +48,6 @@ pub(super) enum Mode {
 pub(super) struct Attempt {
     pub target: Target,
     pub has_tls: bool,
-    /// Whether this node proves its token before the hello.
-    pub has_proof: bool,
 }
 
 impl Route {
@@ -67,11 +64,10 @@ impl Route {
     }
 
     /// Returns the ways to connect, in the order in which they are tried.
-    pub(super) fn attempts(&self, mode: Mode, access: &Access) -> Vec<Attempt> {
+    pub(super) fn attempts(&self, mode: Mode) -> Vec<Attempt> {
         let (mut first, mut second) = (Vec::new(), Vec::new());
-        let has_proof = access.token.is_some();
         for (target, has_tls) in &self.targets {
-            let attempt = |has_tls| Attempt { target: target.clone(), has_tls, has_proof };
+            let attempt = |has_tls| Attempt { target: target.clone(), has_tls };
             if let (Mode::ByScheme { prefers_tls }, Some(false)) = (mode, has_tls) {
                 first.push(attempt(prefers_tls));
                 second.push(attempt(!prefers_tls));
@@ -82,12 +78,7 @@ impl Route {
                 first.push(attempt(mode != Mode::Plain));
             }
         }
-        let mut all = [first, second].concat();
-        // An earlier version closes a connection that begins with a proof.
-        if has_proof && access.allows_no_token {
-            all.extend(all.clone().into_iter().map(|it| Attempt { has_proof: false, ..it }));
-        }
-        all
+        [first, second].concat()
     }
 }
 
@@ -105,9 +96,8 @@ mod tests {
     fn every_address_is_tried_and_https_is_never_plain() {
         let urls = ["https://localhost:1", "http://127.0.0.2:2"].map(String::from);
         let route = Route::new(&urls, |address| address.all_known().unwrap_or_default());
-        let open = Access::default();
-        assert!(route.attempts(Mode::Tls, &open).iter().all(|attempt| attempt.has_tls));
-        let attempts = route.attempts(Mode::ByScheme { prefers_tls: false }, &open).into_iter();
+        assert!(route.attempts(Mode::Tls).iter().all(|attempt| attempt.has_tls));
+        let attempts = route.attempts(Mode::ByScheme { prefers_tls: false }).into_iter();
         let attempts: Vec<_> =
             attempts.map(|it| (it.target.address.to_string(), it.has_tls)).collect();
         let expected = [

@@ -1,9 +1,10 @@
-//! The contexts and vitals that follow a message in its frame. A node ignores what follows the
-//! parts that it knows, so the protocol between peers keeps its version.
+//! The contexts and the sender's state that follow a message in its frame. A node ignores what
+//! follows the parts that it knows, so the protocol between peers keeps its version.
 
 use model::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use served::{Statement, Version};
 use spans::{Context, Record, Value};
 
 use super::NODE;
@@ -21,7 +22,14 @@ const MAX_TRAILER: usize = 64 << 10;
 #[derive(PartialEq, Eq, Debug, Default)]
 pub struct Trailer {
     pub tags: Vec<Tag>,
-    pub vitals: Option<Vitals>,
+    pub state: Option<NodeState>,
+}
+
+/// What a node says about itself, with its first message to a peer and then every 100 ms.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct NodeState {
+    pub vitals: Vitals,
+    pub version: Statement,
 }
 
 /// What a message means for one trace.
@@ -73,9 +81,9 @@ impl Stage {
 }
 
 /// Appends a trailer to a message of `length` bytes, unless its frame would become too large.
-pub fn append(tags: &[Tag], vitals: Option<Vitals>, length: usize, buffer: &mut Vec<u8>) {
+pub fn append(tags: &[Tag], state: Option<NodeState>, length: usize, buffer: &mut Vec<u8>) {
     let start = buffer.len();
-    encode(&(VERSION, tags, vitals, vitals.and_then(|it| it.sync_time)), buffer);
+    encode(&(VERSION, tags, state), buffer);
     if buffer.len() - start > MAX_TRAILER.min(MAX_FRAME.saturating_sub(length)) {
         buffer.truncate(start);
     }
@@ -96,15 +104,49 @@ fn decode(trailer: &[u8]) -> Option<Trailer> {
         return None;
     }
     let (tags, rest) = postcard::take_from_bytes(trailer.strip_prefix(&[VERSION])?).ok()?;
-    // The trailer of an earlier version ends after the tags, or after the vitals.
-    let (vitals, rest): (Option<Vitals>, _) = postcard::take_from_bytes(rest).unwrap_or_default();
-    let sync_time = postcard::from_bytes(rest).unwrap_or_default();
-    Some(Trailer { tags, vitals: vitals.map(|vitals| Vitals { sync_time, ..vitals }) })
+    let state = match postcard::take_from_bytes(rest) {
+        Ok((state, _)) => state,
+        Err(_) => Some(decode_without_statement(rest)),
+    };
+    Some(Trailer { tags, state })
+}
+
+/// Decodes the state of a release that makes no statement. Only the last of them has today's
+/// vitals.
+fn decode_without_statement(state: &[u8]) -> NodeState {
+    match postcard::from_bytes(state) {
+        Ok(Some(vitals)) => NodeState { vitals, version: Statement::of_release(Version(5)) },
+        _ => NodeState { vitals: Vitals::default(), version: Statement::of_release(Version(4)) },
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const VITALS: Vitals = Vitals {
+        is_disk_full: true,
+        blocker: None,
+        is_clock_wrong: false,
+        time: 9,
+        sync_time: None,
+    };
+
+    #[test]
+    fn the_length_of_a_state_tells_the_release_of_a_peer_that_states_none() {
+        // The version of the trailer, no tags, and vitals that end with their time.
+        let of_release_4 = [VERSION, 0, 1, 1, 0, 0, 9];
+        assert_eq!(decode(&of_release_4).unwrap().state.unwrap().version.release, Version(4));
+
+        let of_release_5 = [&of_release_4[..], &[0]].concat();
+        let version = Statement::of_release(Version(5));
+        let state = Some(NodeState { vitals: VITALS, version });
+        assert_eq!(decode(&of_release_5).unwrap().state, state);
+
+        let mut own = Vec::new();
+        append(&[], state, 0, &mut own);
+        assert!(own.starts_with(&of_release_5), "Release 5 must find what it reads.");
+    }
 
     #[test]
     fn a_trailer_never_costs_its_message() {
@@ -112,24 +154,12 @@ mod tests {
         let mut payload = Vec::new();
         encode("message", &mut payload);
         let length = payload.len();
-        let untimed = Vitals { is_disk_full: true, ..Vitals::default() };
-        let vitals = Some(Vitals { sync_time: Some(std::time::Duration::MAX), ..untimed });
-        append(&tags, vitals, MAX_FRAME, &mut payload);
+        let version = Statement::of_release(Version::CURRENT);
+        let state = Some(NodeState { vitals: VITALS, version });
+        append(&tags, state, MAX_FRAME, &mut payload);
         assert_eq!(payload.len(), length);
-        append(&tags, vitals, length, &mut payload);
-        // This is how a node without vitals decodes and encodes a frame.
-        let earlier = ("message", VERSION, tags.clone());
-        assert_eq!(postcard::from_bytes(&payload).as_ref(), Ok(&earlier));
-        let mut shorter = Vec::new();
-        encode(&earlier, &mut shorter);
-        assert_eq!(split::<String>(&shorter).unwrap().1, Trailer { tags: earlier.2, vitals: None });
-        // This is how a node without the time of syncs does.
-        encode(&Some(untimed), &mut shorter);
-        assert!(payload.starts_with(&shorter));
-        assert_eq!(split::<String>(&shorter).unwrap().1.vitals, Some(untimed));
-        assert_eq!(split(&payload), Some((String::from("message"), Trailer { tags, vitals })));
-        // This is how a node without trailers decodes a frame.
-        assert_eq!(postcard::from_bytes(&payload), Ok("message"));
+        append(&tags, state, length, &mut payload);
+        assert_eq!(split(&payload), Some((String::from("message"), Trailer { tags, state })));
         let mut random = model::Random::child(1, "trailers");
         for _ in 0..2000 {
             let at = length + random.below((payload.len() - length) as u64) as usize;

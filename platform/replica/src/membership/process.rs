@@ -61,6 +61,7 @@ impl<M: Machine, O: Order<Command = Command<M::Command>>> Process for Membership
                 self.with_replica(out, |replica, out| replica.note_connections(&members, out));
                 self.reports.connected = members;
             }
+            Input::Connection(Connection::Reached(_)) => {}
             Input::Connection(_) if self.replica.is_distrusting() => {}
             Input::Connection(Connection::RemovedBy(by)) => self.reports.removed_by = Some(by),
             Input::Connection(Connection::Foreigner { cluster, member }) => {

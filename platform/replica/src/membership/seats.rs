@@ -34,8 +34,7 @@
 //! vote there, or rule 3 shows A that it has no seat.
 //!
 //! Introductions concern only founders, and use numbers. An order with fixed members releases no
-//! seat. A cluster that has used fewer than 64 numbers releases none either, so earlier versions
-//! can read all that it writes.
+//! seat. A cluster that has used fewer than 64 numbers releases none either.
 
 use alloc::vec::Vec;
 

@@ -52,7 +52,6 @@ impl System for Dynamo {
     const NUMBER: u8 = 2;
     const CONSOLE: node::admin::Profile = ring::PROFILE;
     const PORT: u16 = 6379;
-    const UNHELD_FORMAT: Option<(&str, u64)> = Some(("store format", dynamo::FORMAT));
     const FORMATS: &[(&str, u64)] = &[
         ("store format", dynamo::FORMAT),
         ("consistent store format", dynamo_consistent::FORMAT),

@@ -68,7 +68,6 @@ impl System for Spanner {
     const NUMBER: u8 = 8;
     const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 5432;
-    const UNHELD_FORMAT: Option<(&str, u64)> = Some(("range format", spanner::FORMAT as u64));
     const FORMATS: &[(&str, u64)] = &[
         ("range format", spanner::FORMAT as u64),
         ("backup format", backup::format::FORMAT.version),

@@ -3,8 +3,8 @@
 //! The systems' own tests serve kept samples of the data directories and backups of all releases.
 //!
 //! For a new release, put its commit into `release.rs`, and raise the last number of the version in
-//! `Cargo.toml`. Also raise `PREVIOUS_RELEASE`, and move every use of `holds_upgrade` and
-//! `UNHELD_FORMAT` on to the formats of that release.
+//! `Cargo.toml`. Also raise both constants of `served::Version`, and delete each branch for a
+//! version below the new `PREVIOUS`.
 
 mod deployed;
 mod documented;

@@ -258,7 +258,6 @@ fn alert(cluster: &Cluster, alert: &Alert) -> Option<Finding> {
     let count = cluster.measure(alert.measure)?;
     let gauge = |it: &NodeReport| it.gauges.get(alert.measure.gauge()).copied();
     let applies = if alert.is_about_zero {
-        // An earlier release may lack the gauge.
         cluster.reports().all(|(_, report)| gauge(report) == Some(0))
     } else {
         count > 0
@@ -321,7 +320,7 @@ fn elections(cluster: &Cluster) -> Option<Finding> {
 fn versions(cluster: &Cluster) -> Option<Finding> {
     let mut releases = group(cluster, |it| vec![it.version.chars().take(SHORT_COMMIT).collect()]);
     for member in cluster.members.iter().filter(|it| matches!(it.contact, Contact::OtherRelease)) {
-        releases.entry(String::from("an earlier release")).or_default().push(member.name());
+        releases.entry(String::from("an unknown release")).or_default().push(member.name());
     }
     if releases.len() < 2 {
         return None;

@@ -100,32 +100,6 @@ fn the_port_is_open_only_while_the_files_differ() {
 }
 
 #[test]
-fn a_member_of_an_earlier_release_is_admitted_until_it_is_upgraded() {
-    let mut cluster = TestCluster::new(2);
-    let listener = TcpListener::bind(cluster.addresses[1]).unwrap();
-    // Release 3 closes a connection that begins with a handshake.
-    let earlier = thread::spawn(move || {
-        loop {
-            let (mut stream, _) = listener.accept().unwrap();
-            let mut first = [0; 32];
-            stream.read_exact(&mut first).unwrap();
-            if first.starts_with(b"SYNODPER") {
-                stream.write_all(&hello_with_port(1, CLUSTER, 1, 0, 0)).unwrap();
-                return stream;
-            }
-        }
-    });
-    start(&mut cluster, 0, with_password("a"));
-    cluster.until("it is reached", |cluster| cluster.node(0).is_connected(NodeId(1)));
-    assert!(admits_unproven(&mut cluster, 1));
-
-    drop(earlier.join().unwrap());
-    start(&mut cluster, 1, with_password("a"));
-    talk(&mut cluster);
-    assert!(!admits_unproven(&mut cluster, 1));
-}
-
-#[test]
 fn a_sealed_node_refuses_a_stranger_at_the_address_of_a_stopped_member() {
     let folder = tempfile::tempdir().unwrap();
     let mark = folder.path().join("mark");

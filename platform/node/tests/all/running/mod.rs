@@ -10,7 +10,7 @@ use std::time::Duration;
 use model::NodeId;
 use node::request_queue::RequestError;
 use node::{Address, Config, Engine, Error, Event, Handle, Protocol};
-use served::{Exit, Peer, Peers};
+use served::{Exit, Peer, Peers, Version};
 use tempfile::tempdir;
 use tokio::task::{JoinHandle, spawn_blocking};
 
@@ -251,4 +251,46 @@ async fn the_peers_questions_and_folders_of_another_system_are_refused() {
     foreign.engine = ENGINE;
     let error = node::start(foreign, || Adder::new(NodeId(1)), mpsc::channel().0).err().unwrap();
     assert!(error.to_string().contains("another system has written it"), "{error}");
+}
+
+#[tokio::test]
+async fn a_version_spreads_and_stays_with_its_cluster() {
+    let data = [(); 2].map(|()| tempdir().unwrap());
+    let mut held = config(0, data[0].path());
+    held.holds_upgrade = true;
+    let first = Running::start(&held).await;
+    first.add(held.me, 1).await;
+    assert_eq!(first.handle.status().version(), Version::PREVIOUS);
+
+    // A node without other members and without a hold raises the version at once.
+    let second = Running::start(&config(1, data[1].path())).await;
+    second.add(second.config.me, 1).await;
+    assert_eq!(second.handle.status().version(), Version::CURRENT);
+    second.meet(&first, Vec::new()).await;
+    second.connected(held.me).await;
+    first.connected(second.config.me).await;
+    second.add(held.me, 1).await;
+    until(async || first.handle.status().version() == Version::CURRENT).await;
+    first.stop().await;
+
+    let first = Running::start(&held).await;
+    first.add(held.me, 1).await;
+    assert_eq!(first.handle.status().version(), Version::CURRENT);
+    first.stop().await;
+
+    node::data_folder::set_log_aside(&held.data, &[]).unwrap();
+    held.cluster += 1;
+    let first = Running::start(&held).await;
+    first.add(held.me, 1).await;
+    assert_eq!(first.handle.status().version(), Version::PREVIOUS);
+}
+
+#[tokio::test]
+async fn a_directory_of_a_later_version_is_refused() {
+    let data = tempdir().unwrap();
+    let config = config(0, data.path());
+    std::fs::write(data.path().join("version.json"), r#"{"cluster":7,"version":200}"#).unwrap();
+    let started = node::start(config.clone(), || Adder::new(config.me), mpsc::channel().0);
+    let error = started.err().expect("It must not start.").to_string();
+    assert!(error.contains("has version 200"), "{error}");
 }

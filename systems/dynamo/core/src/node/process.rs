@@ -70,7 +70,7 @@ impl Process for Node {
             Input::Connection(Connection::Foreigner { cluster, member }) => {
                 self.note_foreigner(cluster, member, out)
             }
-            Input::Transfer(_) => {}
+            Input::Connection(Connection::Reached(_)) | Input::Transfer(_) => {}
             Input::Stop => self.begin_stop(out),
         }
         self.advance_window(out);
