@@ -111,7 +111,7 @@ impl ClusterVersion {
 
     /// Replaces the other members with a seat.
     pub fn set_members(&mut self, members: &[NodeId]) {
-        members.clone_into(&mut self.members);
+        self.members = members.to_vec();
     }
 
     /// Forgets the peers that are not connected, because they may return with another program.

@@ -137,9 +137,7 @@ pub fn write_checkpoint(
             let length = buffer.len() - start - FRAME_HEADER;
             if length > MAX_FRAME {
                 // Recovery would refuse such a frame, so it must not replace the log.
-                return Err(std::io::Error::other(LogError::<Identity>::TooLarge {
-                    bytes: length,
-                }));
+                return Err(std::io::Error::other(LogError::TooLarge { bytes: length }));
             }
             buffer.resize(start + frame_size(length), 0);
             codec.encode(&mut buffer[start..], length as u32, sequence, 0);

@@ -1,7 +1,5 @@
 //! Members that have no token, and prove the secret of their logins instead.
 
-use std::io::{ErrorKind, Read, Write};
-use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, thread};
