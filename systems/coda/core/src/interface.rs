@@ -124,8 +124,8 @@ pub struct Founding {
 pub enum Query {
     /// Asks for the version of the volume, which grows with every change.
     Version,
-    /// Does what [`Query::Changes`] does, without extended attributes.
-    ChangesFormat6(Identity, Cursor),
+    /// The [`Query::Changes`] of a client that is too old. Servers refuse it.
+    RetiredChanges(Identity, Cursor),
     /// Asks how many parts of a transaction are staged.
     Progress(TransactionId),
     /// Asks for the object with a name, without its extended attributes.
@@ -254,26 +254,6 @@ pub enum Refusal {
     Malformed,
 }
 
-impl Command {
-    /// Returns whether a server of format 6 cannot decode it.
-    pub fn needs_upgrade(&self) -> bool {
-        match self {
-            Command::Stage { changes, .. } => changes
-                .iter()
-                .flat_map(|it| it.before.iter().chain(&it.after))
-                .any(Object::has_xattrs),
-            Command::Upgrade
-            | Command::UpgradeToFormat8
-            | Command::Attach(..)
-            | Command::Derive(..)
-            | Command::Hold { .. }
-            | Command::Claim { .. }
-            | Command::Undelete(..) => true,
-            _ => false,
-        }
-    }
-}
-
 impl Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -332,7 +312,7 @@ impl Display for Query {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Query::Version => f.write_str("Version"),
-            Query::Changes(_, cursor) | Query::ChangesFormat6(_, cursor) => {
+            Query::Changes(_, cursor) | Query::RetiredChanges(_, cursor) => {
                 write!(f, "Pull after={}", cursor.after)
             }
             Query::Progress(id) => write!(f, "Progress #{}", id.number),

@@ -178,12 +178,7 @@ impl Object {
             && self.xattrs.iter().all(|(name, value)| name.len() + value.len() <= MAX_XATTR_BYTES)
     }
 
-    /// Returns whether a program of volume format 6 cannot decode it.
-    pub fn has_xattrs(&self) -> bool {
-        !self.xattrs.is_empty() || self.conflicts.iter().any(is_of_xattr)
-    }
-
-    /// Returns it as such a program knows it. Changes of that leave the attributes as they are.
+    /// Returns it without its extended attributes. Changes of that leave them as they are.
     pub(crate) fn without_xattrs(mut self) -> Object {
         self.xattrs.clear();
         self.conflicts.retain(|it| !is_of_xattr(it));

@@ -21,7 +21,7 @@ use node::request_queue::lock;
 use node::tls::Credentials;
 use replica::{Machine, Operation};
 
-use crate::wire::{NEEDS_UPGRADE, Request, Response, SERVICE, Welcome};
+use crate::wire::{Request, Response, SERVICE, Welcome};
 
 /// The variable that names the token's file.
 pub const TOKEN_VARIABLE: &str = "SYNOD_CODA_TOKEN_FILE";
@@ -78,7 +78,7 @@ pub struct Remote {
     servers: Vec<String>,
     failover: Failover,
     /// Connections that no thread uses, each with the index of its server.
-    idle: Mutex<Vec<(usize, (Connection, Welcome))>>,
+    idle: Mutex<Vec<(usize, Connection)>>,
 }
 
 impl ServerFlags {
@@ -214,27 +214,25 @@ impl Remote {
         }
     }
 
+    fn connect(&self, index: usize) -> io::Result<Connection> {
+        let server = &self.servers[index];
+        let (connection, Welcome(format)) = self.login.connect(server, LOGIN_TIMEOUT)?;
+        if format < coda::volume::FORMAT {
+            return Err(io::Error::other(node::version::describe_old_peer(server)));
+        }
+        Ok(connection)
+    }
+
     fn send_to(&self, index: usize, request: &Request) -> io::Result<Response> {
         let is_upload = matches!(request, Request::Upload(..));
-        let exchange = |(mut connection, welcome): (Connection, Welcome)| {
+        let exchange = |mut connection: Connection| {
             connection.set_timeout(if is_upload { UPLOAD_TIMEOUT } else { CALL_TIMEOUT })?;
-            let mut ask = |request: &Request| {
-                connection.send(request)?;
-                connection.receive::<Result<Response, String>>()
-            };
-            let response = match request {
-                Request::Call(Operation::Update(Command::Attach(..)))
-                    if !welcome.knows_attachments() =>
-                {
-                    Ok(Response::Reply(Reply::Attached(Vec::new())))
-                }
-                _ if welcome.is_old() => ask_old_server(request, ask)?,
-                _ => ask(request)?,
-            };
+            connection.send(request)?;
+            let response = connection.receive::<Result<Response, String>>()?;
             let mut idle = lock(&self.idle);
             idle.retain(|(server, _)| *server == index);
             if idle.len() < 2 * TRANSFERS {
-                idle.push((index, (connection, welcome)));
+                idle.push((index, connection));
             }
             Ok(response)
         };
@@ -242,8 +240,7 @@ impl Remote {
         // A server closes a connection that has been idle for a minute.
         let outcome =
             kept.map(|(_, it)| exchange(it)).filter(|it| it.as_ref().err().is_none_or(is_timeout));
-        let connect = || self.login.connect::<Welcome>(&self.servers[index], LOGIN_TIMEOUT);
-        let response = outcome.unwrap_or_else(|| exchange(connect()?));
+        let response = outcome.unwrap_or_else(|| exchange(self.connect(index)?));
         response
             .inspect_err(|_| lock(&self.idle).retain(|it| it.0 != index))?
             .map_err(io::Error::other)
@@ -309,30 +306,6 @@ pub fn own_access(mode: u16) -> Access {
 
 pub fn unexpected() -> String {
     "the response does not fit the request".into()
-}
-
-/// Restates a request for a server of format 6, which would close the connection. While the cluster
-/// has such a server, all blobs are plain, and there are no extended attributes and no claims.
-fn ask_old_server(
-    request: &Request,
-    mut ask: impl FnMut(&Request) -> io::Result<Result<Response, String>>,
-) -> io::Result<Result<Response, String>> {
-    let refusal = Ok(Err(NEEDS_UPGRADE.into()));
-    match request {
-        Request::Call(Operation::Update(command)) if command.needs_upgrade() => refusal,
-        Request::Call(Operation::Read(query)) => match query {
-            Query::Changes(identity, cursor) => {
-                ask(&Request::Call(Operation::Read(Query::ChangesFormat6(*identity, *cursor))))
-            }
-            Query::IsUpgraded | Query::Layout(..) | Query::Recipe(_) | Query::Rival(..) => {
-                Ok(Ok(Response::Reply(Volume::default().query(query))))
-            }
-            Query::Removed(..) => refusal,
-            _ => ask(request),
-        },
-        Request::DownloadLayer(volume, layer) => ask(&Request::Download(*volume, layer.piece)),
-        _ => ask(request),
-    }
 }
 
 fn is_timeout(error: &io::Error) -> bool {

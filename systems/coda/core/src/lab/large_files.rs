@@ -14,7 +14,7 @@ use crate::venus::{Error, OpenMode, Settings};
 use crate::version::Id;
 use crate::volume::Policy;
 
-/// Writes a file, changes it in place, downloads it as an older client does, and removes it.
+/// Writes a file, changes it in place, downloads it piece by piece, and removes it.
 /// Symbolic links beside it fill several parts of its transaction and of a checkpoint.
 pub fn check(seed: u64) -> Result<(), Error> {
     let mut site = Site::new(Policy::default(), seed);

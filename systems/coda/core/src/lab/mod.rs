@@ -4,7 +4,7 @@
 //! The simulation does not cover:
 //!
 //! - the mount's threads, which pace the log and retry downloads, or the heartbeat of a watch;
-//! - the merges of older clients, git's `packed-refs` and pruned objects, the repair of a tree, and
+//! - git's `packed-refs` and pruned objects, the repair of a tree, and
 //!   leases that end while a lock is held;
 //! - a disk that fills up during a reintegration, and a server's full disk;
 //! - a request to GFS that outlasts the ten minutes for which garbage stays.

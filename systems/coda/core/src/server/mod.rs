@@ -8,7 +8,6 @@ mod callbacks;
 mod collection;
 mod interface;
 mod paths;
-mod peer;
 mod reading;
 mod upload;
 
@@ -20,15 +19,13 @@ use bytes::Bytes;
 use replica::{Machine, Operation};
 
 use crate::Volume;
-use crate::interface::{Command, Query, Refusal, Reply};
+use crate::interface::{Command, Query, Reply};
 use crate::layout::Layer;
-use crate::object::Object;
 use crate::transaction::PART_BYTES;
 pub use callbacks::Callbacks;
 use collection::Collection;
 pub use interface::{Failure, FailureKind, FileCall, Outcome, Request, Response, Step};
 pub use paths::Paths;
-pub use peer::Peer;
 use reading::Reading;
 use upload::Upload;
 
@@ -56,8 +53,6 @@ enum State {
     /// The volume's reply is the response.
     Calling,
     Watching,
-    /// It reads a page of objects for a backup of format 6.
-    Saving,
     Uploading(Upload),
     Downloading(Reading),
     /// It reads a layer of the volume with this number.
@@ -74,23 +69,6 @@ impl Server {
         Server { paths, is_protected: false, max_batch: usize::MAX }
     }
 
-    /// Begins the next request of a connection, as [`Server::begin`] does. It refuses a backup
-    /// that would be incomplete.
-    pub fn begin_for(&self, peer: &mut Peer, request: Request, nonce: u64) -> (Job, Step) {
-        peer.note(&request);
-        match request {
-            Request::Call(Operation::Read(Query::ChangesFormat6(identity, cursor)))
-                if peer.is_backup() =>
-            {
-                (
-                    Job(State::Saving),
-                    Step::Volume(Operation::Read(Query::Changes(identity, cursor))),
-                )
-            }
-            request => self.begin(request, nonce),
-        }
-    }
-
     /// Begins a client's request. `nonce` must be random, because it may name a file.
     pub fn begin(&self, request: Request, nonce: u64) -> (Job, Step) {
         let refuse = |why: String| (State::Calling, Step::Respond(Err(why)));
@@ -105,6 +83,9 @@ impl Server {
                 if Volume::weight(&command) > MAX_PART_BYTES =>
             {
                 refuse(format!("a part of a transaction has at most {MAX_PART_BYTES} bytes"))
+            }
+            Request::Call(Operation::Read(Query::RetiredChanges(..))) => {
+                refuse("this client's release is too old for the servers: upgrade it".into())
             }
             Request::Call(operation) => (State::Calling, Step::Volume(operation)),
             Request::Watch(known) => (State::Watching, Step::AwaitVersion(known)),
@@ -187,13 +168,7 @@ impl Server {
                 let whole = bytes.filter(|it| it.len() == layer.size as usize);
                 whole.map_or(Response::Missing, Response::Piece)
             }
-            (State::Saving, Ok(Outcome::Reply(Reply::Page(page))))
-                if page.objects.iter().flat_map(|it| &it.1).any(Object::has_xattrs) =>
-            {
-                // After an error, the backup would go on at another server, as if it were a mount.
-                Response::Reply(Reply::Refused(Refusal::Malformed))
-            }
-            (State::Calling | State::Saving, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
+            (State::Calling, Ok(Outcome::Reply(reply))) => Response::Reply(reply),
             (state, Ok(outcome)) => panic!("{outcome:?} is no result of a step of {state:?}."),
         };
         Step::Respond(Ok(response))

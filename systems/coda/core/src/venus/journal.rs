@@ -71,11 +71,6 @@ impl Journal {
     }
 }
 
-/// Returns the format of a journal that begins with these bytes.
-pub fn format_of(beginning: &[u8]) -> Option<u8> {
-    beginning.strip_prefix(MAGIC)?.first().copied()
-}
-
 /// Makes the records up to a length durable. Their contents must be durable already.
 pub fn sync(files: &mut impl Files, length: u64) -> Result<(), Error> {
     files.sync(NAME)?;

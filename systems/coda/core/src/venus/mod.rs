@@ -69,7 +69,7 @@ pub use durability::SyncPlan;
 pub use error::Error;
 pub use fetches::{Fetch, Goal};
 pub use git::RefsConflict;
-pub use journal::{FORMAT, NAME as JOURNAL_FILE, format_of};
+pub use journal::FORMAT;
 pub use locks::{Locks, Moment, Verdict};
 pub use names::{AttributeChange, MAX_LINKS, Replacement};
 pub use open_files::OpenMode;

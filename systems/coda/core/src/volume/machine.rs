@@ -102,9 +102,7 @@ impl Machine for Volume {
         let reply = match query {
             Query::Version => Ok(Reply::Version(self.header.version)),
             Query::Changes(identity, cursor) => self.changes(*identity, *cursor),
-            Query::ChangesFormat6(identity, cursor) => {
-                self.changes(*identity, *cursor).map(without_xattrs)
-            }
+            Query::RetiredChanges(..) => Err(Refusal::Malformed),
             Query::Progress(id) => {
                 self.progress(*id).map(|it| it.map_or(Reply::Committed, Reply::Staged))
             }
@@ -205,10 +203,4 @@ impl Machine for Volume {
         ];
         gauges.map(|(name, help, value)| (name, help, value as i64)).into()
     }
-}
-
-fn without_xattrs(reply: Reply) -> Reply {
-    let Reply::Page(page) = reply else { return reply };
-    let objects = page.objects.into_iter().map(|(id, it)| (id, it.map(Object::without_xattrs)));
-    Reply::Page(Page { objects: objects.collect(), ..page })
 }

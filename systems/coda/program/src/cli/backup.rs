@@ -138,9 +138,7 @@ fn load(remote: &Remote, input: &mut Input) -> io::Result<()> {
         after: Some(it.clone()),
     };
     let transaction = Transaction::new(identity, 1, objects.iter().map(change), PART_BYTES);
-    let is_upgraded = remote.call(Operation::Read(Query::IsUpgraded)).map_err(io::Error::other)?;
-    let has_layouts = is_upgraded == Reply::Upgraded(true);
-    let upload = |part: &Part| pieces::upload(remote, transaction.id, part, has_layouts);
+    let upload = |part: &Part| pieces::upload(remote, transaction.id, part);
     let upload_all = || {
         pieces::read(input, &objects, |parts| in_parallel(parts, upload).map_err(io::Error::other))
             .map_err(|why| why.to_string())

@@ -137,19 +137,14 @@ pub fn read(
     }
 }
 
-/// Uploads a part of a staged blob. A volume that `has_layouts` keeps its holes.
-pub fn upload(
-    remote: &Remote,
-    id: TransactionId,
-    part: &Part,
-    has_layouts: bool,
-) -> Result<(), String> {
+/// Uploads a part of a staged blob, with its holes.
+pub fn upload(remote: &Remote, id: TransactionId, part: &Part) -> Result<(), String> {
     let (first, blob) = (part.first(), part.first().blob);
     let send = |piece, bytes: Bytes| {
         remote.upload(id, piece, bytes.len(), || Ok(bytes))?.map_or(Ok(()), |_| Err(unexpected()))
     };
     let bytes = if let Part::Piece(_, slot) = part { slot.get() } else { None };
-    if !has_layouts || blob.size <= PLAIN_BYTES {
+    if blob.size <= PLAIN_BYTES {
         return (first.index..part.end()).map(|index| Piece { blob, index }).try_for_each(
             |piece| send(piece, bytes.cloned().unwrap_or_else(|| vec![0; piece.size()].into())),
         );

@@ -28,6 +28,4 @@ pub struct LockState {
 pub struct Failure {
     pub since: Instant,
     pub last: Instant,
-    /// Whether the servers answer, but have no locks yet.
-    pub is_refusal: bool,
 }

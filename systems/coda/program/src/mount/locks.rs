@@ -25,7 +25,6 @@ use super::disk::Disk;
 use super::lock_state::{Failure, LockState};
 use super::posix::errno;
 use crate::remote::BACKOFF;
-use crate::wire::NEEDS_UPGRADE;
 
 /// The time for which a lock waits for servers that fail, before the client counts as offline. It
 /// outlasts an election.
@@ -160,8 +159,7 @@ pub fn with_name(client: &Client, link: &Link, call: impl FnOnce(Result<(), Errn
             break Ok(());
         }
         // A dead holder loses its claim with its lease. This client's own transfers need no limit.
-        let is_refusal = locks.failure.as_ref().is_some_and(|it| it.is_refusal);
-        if verdict != Some(Verdict::Refused) && outage.is_none() && !is_refusal {
+        if verdict != Some(Verdict::Refused) && outage.is_none() {
             last_progress = Instant::now();
         } else if last_progress.elapsed() > Duration::from_millis(LEASE) + PATIENCE {
             break Err(Errno::ENOLCK);
@@ -267,16 +265,12 @@ pub fn keep_claims(client: &Client) {
             .and_then(|it| locks.table.receive(venus, it, clock()).map_err(|it| it.to_string()));
         let former = locks.failure.take();
         client.notify();
-        let Err(why) = taken else {
+        if taken.is_ok() {
             backoff.reset();
             continue;
-        };
-        let is_refusal = why.contains(NEEDS_UPGRADE);
-        if is_refusal && former.is_none() {
-            print_notice(format_args!("cannot lock files: {why}"));
         }
         let since = former.map_or(since, |it| it.since);
-        locks.failure = Some(Failure { since, last: Instant::now(), is_refusal });
+        locks.failure = Some(Failure { since, last: Instant::now() });
         drop(shared);
         thread::park_timeout(backoff.pause());
         shared = client.lock();
@@ -332,8 +326,6 @@ impl Waiter {
             .as_ref()
             .is_some_and(|it| it.since.max(self.began).elapsed() > 2 * PATIENCE);
         let Shared { venus, locks, .. } = shared;
-        let is_refusal =
-            locks.failure.as_ref().is_some_and(|it| it.is_refusal && it.last > self.began);
         let error = match locks.table.judge(venus, self.file, lock, moment) {
             Verdict::Free if moment.is_offline && !may_lock_offline(venus, locks) => Errno::ENOLCK,
             Verdict::Free => {
@@ -368,10 +360,7 @@ impl Waiter {
                 Errno::EAGAIN
             }
             Verdict::Pending
-                if is_refusal
-                    || (is_stuck
-                        && locks.failure.is_none()
-                        && locks.table.awaits_log(moment.shown)) =>
+                if is_stuck && locks.failure.is_none() && locks.table.awaits_log(moment.shown) =>
             {
                 Errno::ENOLCK
             }
@@ -391,9 +380,7 @@ fn may_lock_offline(venus: &Venus<Disk>, locks: &LockState) -> bool {
 fn moment(shared: &Shared, began: Instant) -> Moment {
     // An old failure counts only while the rest of the mount fails, too.
     let is_unreachable = shared.locks.failure.as_ref().is_some_and(|it| {
-        !it.is_refusal
-            && it.since.elapsed() >= PATIENCE
-            && (it.last > began || shared.outage.is_some())
+        it.since.elapsed() >= PATIENCE && (it.last > began || shared.outage.is_some())
     });
     Moment {
         now: clock(),

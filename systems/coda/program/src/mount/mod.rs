@@ -21,7 +21,6 @@ pub mod table;
 mod threads;
 mod xattrs;
 
-use std::io::Read;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::{Arc, mpsc};
@@ -29,11 +28,11 @@ use std::time::Duration;
 use std::{fs, io, thread};
 
 use coda::Venus;
-use coda::venus::{Error, FORMAT, JOURNAL_FILE, Settings, format_of};
+use coda::venus::{Error, Settings};
 use commands::failure::Failure;
 use commands::file;
 use commands::print::{print_notice, print_or_continue};
-use commands::service::hold::{self, HoldFlag};
+use commands::service::hold::HoldFlag;
 use commands::service::lifetime::Lifetime;
 use commands::service::preflight;
 use fuser::{Config, MountOption, Session, SessionACL};
@@ -106,7 +105,7 @@ impl MountCommand {
                 "the cache must be outside the mount: name another --cache",
             ));
         }
-        self.check_hold(&cache)?;
+        self.hold.notice().into_iter().for_each(print_notice);
         let disk = disk::open(&cache).map_err(|error| file::fail(&cache, error))?;
         let explain = |error| match error {
             Error::NoSpace => file::fail(&cache, "its disk is full: make room there"),
@@ -152,23 +151,7 @@ impl MountCommand {
         for directory in self.cache.iter().chain([&self.folder]) {
             warnings.extend(preflight::check_folder(directory)?);
         }
-        let usual = || self.folder.with_added_extension("cache");
-        self.check_hold(&self.cache.clone().unwrap_or_else(usual))?;
         Ok(format!("The volume is mounted at {}.", self.folder.display()))
-    }
-
-    /// Refuses `--hold-upgrade` for a cache of an older format, which a mount would convert.
-    fn check_hold(&self, cache: &Path) -> Result<(), Failure> {
-        let mut beginning = [0; 8];
-        let journal = fs::File::open(cache.join(JOURNAL_FILE));
-        // The recovery reports a journal that cannot be read.
-        if self.hold.hold_upgrade
-            && journal.and_then(|mut file| file.read_exact(&mut beginning)).is_ok()
-            && format_of(&beginning).is_some_and(|format| format < FORMAT)
-        {
-            return Err(hold::refusal(cache, format!("a mount takes cache format {FORMAT}")));
-        }
-        Ok(())
     }
 
     fn serve(&self, client: &Arc<Client>, folder: &Path) -> Result<(), Failure> {

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use coda::interface::{Command, Query, Refusal, Reply};
-use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Peer, Server, Step};
+use coda::server::{Callbacks, Failure, FailureKind, Job, Outcome, Server, Step};
 use coda::volume::FORMAT;
 use login::Login;
 use node::request_queue::lock;
@@ -65,13 +65,12 @@ impl Port {
                 tracing::info!(event = "refused", "refused the client {client}: {error}");
             }
         })?;
-        let mut peer = Peer::default();
         loop {
             let request = connection.receive()?;
             let operation = name(&request);
             // The calls of the volume and of GFS are below this span.
             let mut span = operation.map(|name| Span::server(name, None)).unwrap_or_default();
-            let response = span.run(|| self.answer(&mut peer, request));
+            let response = span.run(|| self.answer(request));
             operation.inspect(|name| responses::count(name, outcome(&response)));
             if let Err(why) = &response {
                 span.fail(why);
@@ -80,9 +79,9 @@ impl Port {
         }
     }
 
-    fn answer(&self, peer: &mut Peer, request: Request) -> Result<Response, String> {
+    fn answer(&self, request: Request) -> Result<Response, String> {
         let nonce = u64::from_le_bytes(login::random());
-        let begun = lock(&self.server).begin_for(peer, request, nonce);
+        let begun = lock(&self.server).begin(request, nonce);
         self.run(begun)
     }
 

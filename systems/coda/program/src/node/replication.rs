@@ -12,8 +12,7 @@ use replica::{Member, Operation, TakeoverReport};
 
 use super::flags::Settings;
 use super::port::{Port, VolumeCall};
-use super::upgrade::{GATE, Process, Upgrade};
-use crate::wire::NEEDS_UPGRADE;
+use super::upgrade::{Process, Upgrade};
 
 /// The replicas of the volume.
 pub struct Volumes(pub Settings);
@@ -38,31 +37,19 @@ impl Replication for Volumes {
         node.queue().leave_sampling_to_front();
         let health = node.status().health().clone();
         let volume = OverRaft::<Volume>::default().state(node.clone(), own, config);
-        let upgrade = Upgrade::start(volume, node, config.clone());
+        let upgrade = Upgrade::start(volume, node);
         let runtime = tokio::runtime::Handle::current();
         let call: VolumeCall = Box::new(move |operation| {
             let volume = &upgrade.volume;
             if volume.check_room().is_err() && adds_data(&operation) {
                 return Ok(Reply::Refused(Refusal::Full));
             }
-            match &operation {
-                // A new volume has the current format before its first file.
-                Operation::Update(Command::Register(_)) => {
-                    _ = runtime.block_on(upgrade.attempt())?
-                }
+            if let Operation::Update(command) = &operation {
+                runtime.block_on(upgrade.finish())?;
                 // The client then uploads them to GFS.
-                Operation::Update(Command::Attach(..))
-                    if !upgrade.is_done() || volume.check_room().is_err() =>
-                {
+                if matches!(command, Command::Attach(..)) && volume.check_room().is_err() {
                     return Ok(Reply::Attached(Vec::new()));
                 }
-                Operation::Update(command)
-                    if command.needs_upgrade()
-                        && !runtime.block_on(upgrade.attempt_format_7())? =>
-                {
-                    return Err(NEEDS_UPGRADE.into());
-                }
-                _ => {}
             }
             runtime.block_on(volume.execute(operation)).map_err(|it| it.to_string())
         });
@@ -72,14 +59,7 @@ impl Replication for Volumes {
         Port::start(login, blobs, call)
     }
 
-    fn is_routine(question: &[u8]) -> bool {
-        GATE.answer(question).is_some()
-    }
-
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = GATE.of_node(config).answer(question) {
-            return format;
-        }
         OverRaft::<Volume>::answer(question, config, node).await
     }
 }

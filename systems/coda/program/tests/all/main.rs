@@ -2,8 +2,8 @@
 //! PATH. Those that mount need FUSE: without it they say so and pass, except where the variable
 //! `CI` is set.
 
+mod attachments;
 mod contents;
-mod gates;
 mod git;
 mod locks;
 mod mounts;

@@ -28,8 +28,6 @@ pub struct Rescue {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
-    /// Servers of format 6 keep no removed files, and refuse the search.
-    Asking,
     /// It has found these objects in a store, and goes on at this id.
     Searching(Vec<Removed>, Id),
     Restoring,
@@ -38,13 +36,18 @@ enum Phase {
 impl Rescue {
     pub fn new(stores: Vec<Bytes>, known: u64, now: Time) -> Rescue {
         assert!(!stores.is_empty(), "A rescue has a repository.");
-        Rescue { phase: Phase::Asking, stores, known, now, places: Vec::new() }
+        Rescue {
+            phase: Phase::Searching(Vec::new(), Id::ROOT),
+            stores,
+            known,
+            now,
+            places: Vec::new(),
+        }
     }
 
     /// Returns the next request.
     pub fn request(&self, identity: Identity) -> Operation<Command, Query> {
         match self.phase {
-            Phase::Asking => Operation::Read(Query::IsUpgraded),
             Phase::Searching(_, from) => {
                 let store = self.stores.last().expect("The search ends with the last store.");
                 Operation::Read(Query::Removed(store.clone(), from))
@@ -59,8 +62,6 @@ impl Rescue {
     /// Takes the reply to that request. Returns the rescue, unless it has ended.
     pub fn receive(mut self, reply: Reply) -> Option<Rescue> {
         match (&mut self.phase, reply) {
-            (Phase::Asking, Reply::Upgraded(false)) => return None,
-            (Phase::Asking, Reply::Upgraded(true)) => self.phase = self.next_phase(),
             (Phase::Searching(found, from), Reply::Removed(mut more, next)) => {
                 let store = self.stores.last().expect("The search ends with the last store.");
                 more.retain(|it| it.place.version > self.known);
