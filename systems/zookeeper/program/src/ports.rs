@@ -98,7 +98,6 @@ async fn serve(listeners: Listeners, front: Arc<Front>) -> io::Result<std::conve
         tokio::join!(
             upkeep::run(&front),
             formats::upgrade(&front),
-            formats::follow(&front),
             checkpoints::follow(&front),
             meter::time_syncs(&front)
         )

@@ -1,4 +1,4 @@
-//! The questions with which servers compare their files and their versions at the peer ports.
+//! The questions with which servers compare their files at the peer ports.
 
 use std::sync::{Arc, mpsc};
 use std::thread;
@@ -16,7 +16,8 @@ pub const PROTOCOL: Protocol = Protocol::Zab;
 /// The question that a node answers with its [`ServerList`] in JSON, or with `null`.
 pub const LIST: &[u8] = &[5];
 
-/// The question that a node answers with the latest format of the database that it knows.
+/// The question that a node answers with the latest format of the database that it knows. A leader
+/// of release 5 ignores a new member until it has the answer.
 pub const FORMAT: &[u8] = &[6];
 
 /// A question that only those may ask who may join. No node understands it.
@@ -45,7 +46,7 @@ pub struct Answer {
     pub node: model::NodeId,
     /// The members that it knows, once it serves.
     pub roster: Option<Roster>,
-    /// Its list, if it has started from `zoo.cfg` with a release that tells it.
+    /// Its list, if it has started from `zoo.cfg`.
     pub list: Option<ServerList>,
 }
 
@@ -71,11 +72,6 @@ impl Caller {
         drop(sender);
         let next = || answers.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
         std::iter::from_fn(next).flatten().collect()
-    }
-
-    /// Returns the latest format that a server knows, if it answers. It blocks.
-    pub fn ask_format(&self, address: &Address) -> Option<u64> {
-        self.exchange(address, FORMAT).map(|answer| format_in(&answer))
     }
 
     /// Returns whether a server would refuse this one because it is standalone, or `None` without
@@ -104,11 +100,6 @@ impl Caller {
         let list = exchange(LIST).and_then(|answer| serde_json::from_slice(&answer).ok());
         Some(Answer { address, cluster, node, roster, list })
     }
-}
-
-/// Returns the format in an answer to [`FORMAT`]. Programs before format 3 answer with an error.
-pub fn format_in(answer: &[u8]) -> u64 {
-    serde_json::from_slice(answer).unwrap_or(2)
 }
 
 /// Returns whether a question is one of this file. Neither changes or shows any data.

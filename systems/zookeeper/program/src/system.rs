@@ -83,7 +83,6 @@ impl System for ZooKeeper {
             is_standalone: self.standalone,
             has_reconfig: self.reconfig_enabled,
             hides_client_addresses: self.hide_client_addresses,
-            checks_formats: true,
             ..Settings::default()
         };
         Ensemble {

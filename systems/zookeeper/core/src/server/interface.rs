@@ -52,8 +52,6 @@ pub enum Call {
     ListSessions,
     /// Asks for the sessions that have watches at this node, with the watched paths.
     ListWatches,
-    /// Reports the latest format of the database that the program of a member knows.
-    NoteFormat(NodeId, u64),
 }
 
 /// What a node knows about a new connection.
@@ -258,7 +256,6 @@ impl Display for Call {
             Call::Journal(first) => write!(f, "journal from {first}"),
             Call::ListSessions => f.write_str("list sessions"),
             Call::ListWatches => f.write_str("list watches"),
-            Call::NoteFormat(member, format) => write!(f, "{member} knows format {format}"),
             Call::Inspect(_) => f.write_str("inspect"),
             Call::Members(operation) => write!(f, "{operation}"),
             Call::BeginPlan(plan, _) => write!(f, "reconfig from {:#x}", plan.base),

@@ -18,7 +18,6 @@ mod clients;
 mod configuration;
 mod connection;
 mod export;
-mod formats;
 mod interface;
 mod local;
 mod overview;
@@ -84,8 +83,6 @@ pub struct Settings {
     pub hides_client_addresses: bool,
     /// The weight at which a batch is full. The transaction that reaches it is still included.
     pub batch_weight: usize,
-    /// Whether the ports send [`Call::NoteFormat`], for which a new member must then wait.
-    pub checks_formats: bool,
 }
 
 impl Default for Settings {
@@ -103,7 +100,6 @@ impl Default for Settings {
             has_reconfig: false,
             hides_client_addresses: false,
             batch_weight: 256 << 10,
-            checks_formats: false,
         }
     }
 }
@@ -138,8 +134,6 @@ pub struct Server<O: Order<Command = Ordered>> {
     checked_configuration: Option<configuration::Versions>,
     /// The state that a backup reads.
     exported: Option<Database>,
-    /// The latest format that each member has said it knows.
-    formats: BTreeMap<NodeId, u64>,
     expired_sessions: u64,
     mutant: Option<Mutant>,
 }
@@ -196,7 +190,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
             configuring: Vec::new(),
             checked_configuration: None,
             exported: None,
-            formats: BTreeMap::new(),
             expired_sessions: 0,
             mutant: None,
         }

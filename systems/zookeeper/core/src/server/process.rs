@@ -58,7 +58,7 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
     }
 
     fn message(&mut self, from: NodeId, message: Self::Message, out: &mut Out<Self>) {
-        if (self.settings.is_standalone && self.is_stranger(from)) || self.may_be_outdated(from) {
+        if self.settings.is_standalone && self.is_stranger(from) {
             return;
         }
         if matches!(&message, Message::Forward(commands) if commands.is_empty()) {
@@ -141,10 +141,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
             Call::Journal(first) => Reply::Journal(first, self.database().journal(first)),
             Call::ListSessions => Reply::Sessions(self.list_sessions()),
             Call::ListWatches => Reply::Sessions(self.list_watches()),
-            Call::NoteFormat(member, format) => {
-                self.formats.insert(member, format);
-                Reply::Response(self.database().totals().zxid, Ok(Response::Done))
-            }
             Call::Inspect(lists) => Reply::Overview(Box::new(self.overview(lists))),
         };
         out.indicate(Output::Reply { id, reply });

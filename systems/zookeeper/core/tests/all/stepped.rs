@@ -47,7 +47,7 @@ fn server(setup: Setup, founders: NodeSet, limit: Duration) -> Server {
     // Each command fills a message, so that a fault can separate any two.
     let order = Zab::new(zab::Setup::served(setup.me, founders, |_| 1 << 20, timeout));
     let replica = Replica::new(setup.me, founders, order);
-    let settings = Settings { checks_formats: true, ..Settings::default() };
+    let settings = Settings::default();
     Server::new(Membership::new(setup, replica).with_silence_limits(limit, limit), settings)
 }
 

@@ -48,7 +48,7 @@ const JOURNAL_INTERVAL: u64 = 200 * MILLIS;
 /// The sizes of windows. Clients seldom fill the served one.
 const WINDOWS: [u32; 4] = [window::SHARES, window::SHARES, 64, 4];
 
-/// The numbers of steps after which the cluster is upgraded. Some runs keep the older format.
+/// The numbers of steps after which the database's format rises. Some runs keep the first one.
 const UPGRADES: [u64; 6] = [0, 0, 0, 0, 40, u64::MAX];
 
 /// Clients with sessions and watches.
