@@ -11,8 +11,8 @@ use crate::formats::sequence::Packing;
 #[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Extras {
     pub input: InputFormat,
-    /// Whether an input has a codec that a worker of format 1 would take for text.
-    pub has_later_codecs: bool,
+    /// A place in the encoding that has no meaning.
+    pub retired: bool,
     /// The built-in mapper that replaces a program.
     pub mapper: Option<BuiltInMapper>,
     /// The built-in reducer that replaces a program.

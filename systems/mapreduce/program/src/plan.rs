@@ -20,15 +20,14 @@ use crate::storage::{Identity, Location, Storage};
 /// Format 4 adds the umask.
 pub const FORMAT: u8 = 4;
 
-/// The version whose nodes publish side files. It has the encoding of format 2, with further
-/// variants.
-pub const SIDE_FILES_FORMAT: u8 = 3;
+/// The version that has the encoding of format 2, with further variants.
+const SIDE_FILES_FORMAT: u8 = 3;
 
 /// The version that has added the [`Extras`].
 const EXTRAS_FORMAT: u8 = 2;
 
-/// The version of a plan that needs nothing of a later one, so that every worker can run it.
-pub const FIRST_FORMAT: u8 = 1;
+/// The first version. A stored job may have any.
+const FIRST_FORMAT: u8 = 1;
 
 /// The empty file that every output has.
 pub const MARKER: &str = "_SUCCESS";
@@ -81,10 +80,6 @@ pub struct Plan {
     /// They follow the snapshots in format 2.
     #[serde(skip)]
     pub extras: Extras,
-    /// Whether tasks may have side files. Format 3 says so, and keeps out the workers that would
-    /// drop them.
-    #[serde(skip)]
-    pub allows_side_files: bool,
     /// The umask of the output, unless that is the usual one. It follows the extras in format 4.
     #[serde(skip)]
     pub umask: Option<Umask>,
@@ -162,30 +157,8 @@ impl Fingerprint {
 }
 
 impl Plan {
-    /// Returns the lowest format in which no worker would ignore one of its settings.
-    pub fn format(&self) -> u8 {
-        if self.umask.is_some() {
-            return FORMAT;
-        }
-        if self.allows_side_files
-            || matches!(self.extras.input.framing, Framing::Objects { .. })
-            || matches!(self.extras.output.container, Container::NumberedSequence(_))
-        {
-            return SIDE_FILES_FORMAT;
-        }
-        let is_first = self.extras == Extras::default()
-            && self.codec.is_none_or(Codec::is_in_first_format)
-            && !matches!(self.partitioner, Partitioner::StringHash | Partitioner::NumberHash);
-        if is_first { FIRST_FORMAT } else { EXTRAS_FORMAT }
-    }
-
-    /// Encodes it in that format.
     pub fn encode(&self) -> Vec<u8> {
-        let bytes = match self.format() {
-            FIRST_FORMAT => postcard::to_vec(&(FIRST_FORMAT, self, &self.snapshots)),
-            FORMAT => postcard::to_vec(&(FORMAT, self, &self.snapshots, &self.extras, self.umask)),
-            format => postcard::to_vec(&(format, self, &self.snapshots, &self.extras)),
-        };
+        let bytes = postcard::to_vec(&(FORMAT, self, &self.snapshots, &self.extras, self.umask));
         bytes.expect("Every plan has an encoding.")
     }
 
@@ -197,18 +170,16 @@ impl Plan {
                     if trailer.is_empty() { None } else { postcard::from_bytes(trailer)? };
                 Ok(Plan { snapshots, ..plan })
             }),
-            [format @ (EXTRAS_FORMAT | SIDE_FILES_FORMAT), bytes @ ..] => {
-                let allows_side_files = *format == SIDE_FILES_FORMAT;
+            [EXTRAS_FORMAT | SIDE_FILES_FORMAT, bytes @ ..] => {
                 postcard::from_bytes::<(Plan, _, _)>(bytes).map(|(plan, snapshots, extras)| Plan {
                     snapshots,
                     extras,
-                    allows_side_files,
                     ..plan
                 })
             }
             [FORMAT, bytes @ ..] => postcard::from_bytes::<(Plan, _, _, _)>(bytes).map(|it| {
                 let (plan, snapshots, extras, umask) = it;
-                Plan { snapshots, extras, allows_side_files: true, umask, ..plan }
+                Plan { snapshots, extras, umask, ..plan }
             }),
             _ => return Err("the job comes from a later version: upgrade this worker".into()),
         };

@@ -15,10 +15,10 @@ use super::log;
 use super::site::Site;
 use crate::driver::{MAX_SLOTS, usual_slots};
 use crate::job::options::{DEFAULT_FS, Options};
-use crate::job::{self, Prepared, Workers};
+use crate::job::{self, Prepared};
 use crate::net::token::Token;
 use crate::net::wire::Request;
-use crate::plan::{FIRST_FORMAT, Plan, SIDE_FILES_FORMAT};
+use crate::plan::Plan;
 use crate::storage::Storage;
 use crate::task::tracker::TAIL_HEADING;
 
@@ -88,29 +88,12 @@ impl Job {
         let choice = site.choose_fs(uri, style == Style::Hadoop, self.options.paths())?;
         let (mut target, storage, token) = self.connect(site, choice.uses_gfs, style)?;
         self.options.qualify(&choice.settle(&storage), &storage).map_err(fail)?;
-        let are_current = match &mut target {
-            Target::Local(_) => true,
-            Target::Cluster(it) => {
-                it.refusal(SIDE_FILES_FORMAT, is_interrupted).map_err(Failure::new)?.is_none()
-            }
-        };
-        if !are_current {
-            style.notify("a node runs an earlier release, so this job cannot have side files");
-        }
-        let workers = Workers { have_same_user: target.has_user_of(&storage), are_current };
+        let have_same_user = target.has_user_of(&storage);
         // From here on, Ctrl-C must leave time to clean up.
         commands::watch::interrupt();
         let Prepared { plan, submission, notices } =
-            job::prepare(&self.options, &storage, &token, workers).map_err(fail)?;
+            job::prepare(&self.options, &storage, &token, have_same_user).map_err(fail)?;
         notices.iter().for_each(|notice| style.notify(notice));
-        let known_format = if are_current { SIDE_FILES_FORMAT } else { FIRST_FORMAT };
-        if let Target::Cluster(cluster) = &mut target
-            && plan.format() > known_format
-            && let Err(why) = cluster.check_nodes(plan.format(), is_interrupted)
-        {
-            _ = plan.clean_up(&storage); // The refusal says more than an error here.
-            return Err(Failure::new(why));
-        }
         let unknown = |it| Failure::new(format!("{it}; the job may still run: `jobs` shows that"));
         let reply = match is_interrupted() {
             true => Reply::Refused("the job was not submitted".into()),

@@ -78,11 +78,6 @@ impl Codec {
         }
     }
 
-    /// Returns whether a worker that knows only plans of format 1 knows it.
-    pub fn is_in_first_format(self) -> bool {
-        matches!(self, Codec::Gzip | Codec::Deflate)
-    }
-
     /// Returns the plain bytes of all streams in a source. An empty source has none.
     pub fn decoder<'a>(self, mut source: impl BufRead + 'a) -> io::Result<Box<dyn Read + 'a>> {
         if source.fill_buf()?.is_empty() {

@@ -17,7 +17,6 @@ use std::io;
 use mapreduce::interface::Submission;
 use mapreduce::master::check_size;
 
-use crate::formats::codec::Codec;
 use crate::net::token::{Token, random};
 use crate::plan::Plan;
 use crate::storage::Storage;
@@ -32,21 +31,13 @@ pub struct Prepared {
     pub notices: Vec<String>,
 }
 
-/// The facts that a client knows about the workers.
-#[derive(Clone, Copy)]
-pub struct Workers {
-    /// Whether they have the same user in GFS as the client.
-    pub have_same_user: bool,
-    /// Whether all that run now know the format of plans with side files.
-    pub are_current: bool,
-}
-
-/// Checks a job against its files, and creates its staging folder.
+/// Checks a job against its files, and creates its staging folder. `have_same_user` says whether
+/// the workers have the same user in GFS as the client.
 pub fn prepare(
     options: &Options,
     storage: &Storage,
     token: &Token,
-    workers: Workers,
+    have_same_user: bool,
 ) -> io::Result<Prepared> {
     let nonce = u64::from_le_bytes(random());
     let Settings { mut plan, name, policy, division, has_ranges, notices } =
@@ -56,13 +47,9 @@ pub fn prepare(
         let why = format!("the output {} exists: remove it, or choose another", plan.output);
         return Err(io::Error::other(why));
     }
-    // Any program may leave side files.
-    plan.allows_side_files = workers.are_current;
     let mut files = inputs::find(&options.input, division.subdirectories, storage)?;
-    let mut codecs = files.iter().filter_map(|file| Codec::of(&file.location));
-    plan.extras.has_later_codecs = codecs.any(|codec| !codec.is_in_first_format());
     let staged = staging::create(&mut plan, options, storage).and_then(|()| {
-        snapshots::take(&mut plan, &mut files, storage, workers.have_same_user)?;
+        snapshots::take(&mut plan, &mut files, storage, have_same_user)?;
         let mut splits = inputs::divide(&files, &division, &plan, storage)?;
         for (index, split) in (0..).zip(&mut splits) {
             split.place = token.seal_split(&plan, index, &split.place);
@@ -90,8 +77,6 @@ pub fn prepare(
 mod tests {
     use super::*;
 
-    const MIXED: Workers = Workers { have_same_user: true, are_current: false };
-
     /// A job that has a setting of each kind that format 2 has added.
     const LATER_JOB: &str = "-input /in -output /out -inputformat NLineInputFormat -mapper cat \
         -reducer aggregate -outputformat SequenceFileOutputFormat -lazyOutput -partitioner fields \
@@ -105,44 +90,6 @@ mod tests {
     /// A job that has the setting that format 4 has added.
     const PRIVATE_JOB: &str =
         "-input /in -output /out -mapper cat -D fs.permissions.umask-mode=077";
-
-    #[test]
-    fn a_plan_has_format_1_unless_a_worker_of_that_format_would_misread_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| format!("{}/{name}", folder.path().display());
-        for name in ["in", "in.gz", "in.bz2", "a.zip"] {
-            std::fs::write(path(name), "").unwrap();
-        }
-        let format = |more: &str| {
-            let words = format!("-input @in -output @out {more}").replace('@', &path(""));
-            let options = Options::parse(&Vec::from_iter(words.split(' '))).unwrap();
-            let job = prepare(&options, &Storage::default(), &Token::ephemeral(), MIXED).unwrap();
-            job.plan.encode()[0]
-        };
-        let tuned = "-input @in.gz -files @a.zip -D mapreduce.map.memory.mb=1 \
-                     -D mapred.output.compress=true -inputformat TextInputFormat";
-        assert_eq!(format(&format!("-mapper cat {tuned}")), 1);
-        assert_eq!(format("-reducer cat"), 2);
-        for more in [
-            "-input @in.bz2",
-            "-archives @a.zip",
-            "-reducer aggregate",
-            "-partitioner fields",
-            "-lazyOutput",
-            "-inputformat KeyValueTextInputFormat",
-            "-outputformat SequenceFileOutputFormat",
-            "-D stream.map.input.ignoreKey=false",
-            "-D stream.reduce.input=keyonlytext",
-            "-D mapreduce.reduce.env=A=b",
-            "-D mapred.output.compress=true \
-             -D mapred.output.compression.codec=org.apache.hadoop.io.compress.BZip2Codec",
-        ] {
-            assert_eq!(format(&format!("-mapper cat {more}")), 2, "{more}");
-        }
-        assert_eq!(format("-outputformat SequenceFileOutputFormat"), 3);
-        assert_eq!(format("-inputformat SequenceFileInputFormat -reducer NONE"), 3);
-        assert_eq!(format("-mapper cat -D fs.permissions.umask-mode=077"), 4);
-    }
 
     #[test]
     fn the_kept_plans_have_their_settings() {
@@ -168,7 +115,7 @@ mod tests {
         std::fs::write(&input, "a\n").unwrap();
         let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
         let Prepared { plan, submission, .. } =
-            prepare(&options.unwrap(), &Storage::default(), &token, MIXED).unwrap();
+            prepare(&options.unwrap(), &Storage::default(), &token, true).unwrap();
         let mut sealed = submission.splits[0].place.to_vec();
         assert_eq!(token.open_split(&plan, 0, &sealed).unwrap()[0].file.path, input);
         assert!(token.open_split(&plan, 1, &sealed).is_err());

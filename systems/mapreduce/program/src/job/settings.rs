@@ -104,7 +104,6 @@ fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, S
     let mebibytes = given.number("mapreduce.task.io.sort.mb", 1..=MAX_CAPACITY >> 20)?;
     let mut umask = given.umask()?;
     if output.is_in_gfs && umask == Some(Umask::USUAL) {
-        // Workers of an earlier release can run this job.
         umask = None;
     }
     Ok(Plan {
@@ -128,7 +127,6 @@ fn plan(options: &Options, nonce: u64, given: &mut Properties) -> Result<Plan, S
         checks_exit_code: given.switch("stream.non.zero.exit.is.failure", true)?,
         environment: Vec::new(),
         snapshots: None,
-        allows_side_files: false,
         umask,
         files: Vec::new(),
         marker: Default::default(),

@@ -3,5 +3,4 @@
 pub mod connection;
 pub mod remote;
 pub mod token;
-pub mod versions;
 pub mod wire;

@@ -9,7 +9,6 @@ use mapreduce::interface::Reply;
 use net::{Backoff, Failover};
 
 use super::connection::{Connection, Dialer};
-use super::versions;
 use super::wire::{GfsAccount, Request};
 
 /// The time after which a node counts as hung. It fails a request by itself after 7 s.
@@ -75,27 +74,6 @@ impl Remote {
             }
             self.failover.note_failure(self.failover.current());
             thread::park_timeout(backoff.pause());
-        }
-    }
-
-    /// Fails if a running node of the cluster cannot run plans of this format.
-    pub fn check_nodes(&mut self, format: u8, gives_up: impl Fn() -> bool) -> Result<(), String> {
-        self.refusal(format, gives_up)?.map_or(Ok(()), Err)
-    }
-
-    /// Returns why plans of this format must be refused, if they must. Fails without an answer.
-    pub fn refusal(
-        &mut self,
-        format: u8,
-        gives_up: impl Fn() -> bool,
-    ) -> Result<Option<String>, String> {
-        // A node of an earlier release would not understand the request below.
-        if let Err(why) = versions::check(&self.dialer, &[self.node().into()], format) {
-            return Ok(Some(why));
-        }
-        match self.call(&Request::CheckNodes(format), gives_up)? {
-            Reply::Refused(why) => Ok(Some(why)),
-            _ => Ok(None),
         }
     }
 

@@ -30,8 +30,8 @@ pub enum Request {
         maps: Vec<AttemptId>,
         partition: u32,
     },
-    /// Asks for the latest format of plans that the node runs. The response is a `u8`. A node of an
-    /// earlier release closes the connection.
+    /// Asks for the latest format of plans that the node runs. The response is a `u8`. Only
+    /// release 5 asks this and the next.
     PlanFormat,
     /// Asks whether all nodes run plans of this format.
     CheckNodes(u8),

@@ -25,7 +25,7 @@ use tempfile::TempDir;
 
 use super::surroundings::OWN_CLUSTER;
 use crate::job::options::Options;
-use crate::job::{Workers, prepare};
+use crate::job::prepare;
 use crate::net::connection::{Connection, Dialer};
 use crate::net::remote::TIMEOUT;
 use crate::net::token::{TOKEN_VARIABLE, Token, USUAL_TOKEN_FILE};
@@ -165,9 +165,7 @@ impl JobClient {
             ["-D", maps],
         ];
         let options = Options::parse(words.as_flattened()).map_err(CallError::Invalid)?;
-        // These jobs have no side files, so they need not ask for the nodes' formats.
-        let workers = Workers { have_same_user: true, are_current: false };
-        let job = blocking(move || prepare(&options, &Storage::default(), &token, workers)).await?;
+        let job = blocking(move || prepare(&options, &Storage::default(), &token, true)).await?;
         let job = match self.ask(Request::Submit(job.submission)).await? {
             Reply::Submitted(job) => job,
             other => return Err(CallError::Refused(other.to_string())),

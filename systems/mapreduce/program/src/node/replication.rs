@@ -19,11 +19,10 @@ use replica::{
 };
 
 use super::flags::Settings;
-use super::server::{ListNodes, Port};
+use super::server::Port;
 use crate::driver::{Driver, Jobs, Setup};
 use crate::net::token::random;
 use crate::net::wire::MasterCall;
-use crate::plan;
 use crate::task::shuffle::Peers;
 
 /// The worker's folder in the node's data. It is deleted at each start, and the data may be in a
@@ -68,11 +67,6 @@ impl Replication for Masters {
             gfs_beside::watch(gfs, health, Problem::Impaired, |room| room.free == 0);
         }
         let runtime = tokio::runtime::Handle::current();
-        let list_nodes: ListNodes = {
-            let node = node.clone();
-            let runtime = runtime.clone();
-            Box::new(move || runtime.block_on(node::housekeeping(client_addresses(&node))))
-        };
         let health = node.status().health().clone();
         let master: MasterCall = Arc::new(move |operation| {
             if matches!(operation, Operation::Update(Command::Submit(_)))
@@ -86,9 +80,8 @@ impl Replication for Masters {
             runtime.block_on(execute(&node, operation))
         });
         let (dialer, gfs) = (settings.dialer(), settings.gfs.clone());
-        let plan_format = if config.holds_upgrade { plan::SIDE_FILES_FORMAT } else { plan::FORMAT };
         let jobs = Jobs::default();
-        let port = Arc::new(Port { dialer, gfs, master, list_nodes, jobs, health, plan_format });
+        let port = Arc::new(Port { dialer, gfs, master, jobs, health });
         let worker = start_worker(settings, address, &port, config)
             .inspect_err(|why| tracing::warn!(event = "setting", "this node runs no tasks: {why}"));
         let slots = worker.is_ok().then_some(settings.slots.into());
@@ -122,26 +115,6 @@ async fn execute(
         ReplicatedReply::Machine(reply) => Ok(reply),
         other => Err(format!("the master has answered another question: {other}")),
     }
-}
-
-async fn client_addresses(node: &Handle<Process>) -> Result<Vec<String>, String> {
-    let other_answer = || "the master has answered another question".to_string();
-    let members = node.call(Operation::Read(ReplicatedQuery::Members), 0).await;
-    let ReplicatedReply::Members(directory) = members.map_err(|error| error.to_string())? else {
-        return Err(other_answer());
-    };
-    let mut addresses = Vec::from_iter(directory.members().map(|(_, it)| it.clients.concat()));
-    let mut next = Some(NodeId(0));
-    while let Some(first) = next {
-        let page = execute(node, Operation::LocalRead(Query::Registry(first))).await?;
-        let Reply::Registry(WorkerReply::Page(workers, rest)) = page else {
-            return Err(other_answer());
-        };
-        let running = workers.iter().filter(|(_, it)| !it.is_expired);
-        addresses.extend(running.map(|(_, it)| it.member.clients.concat()));
-        next = rest;
-    }
-    Ok(addresses)
 }
 
 fn start_worker(

@@ -13,23 +13,17 @@ use node::responses::{self, Outcome};
 
 use crate::driver::Jobs;
 use crate::net::connection::Dialer;
-use crate::net::versions;
 use crate::net::wire::{GfsAccount, MasterCall, Request};
+use crate::plan;
 use crate::task::shuffle;
-
-/// Returns the client addresses of all nodes, with a seat or without.
-pub type ListNodes = Box<dyn Fn() -> Result<Vec<String>, String> + Send + Sync>;
 
 /// What the connections of a node share.
 pub struct Port {
     pub dialer: Option<Dialer>,
     pub gfs: GfsAccount,
     pub master: MasterCall,
-    pub list_nodes: ListNodes,
     pub jobs: Jobs,
     pub health: Arc<Health>,
-    /// The latest format of plans that it admits to. It is lower while the node holds an upgrade.
-    pub plan_format: u8,
 }
 
 impl Port {
@@ -55,10 +49,8 @@ impl Port {
                         shuffle::serve(job.as_deref(), map, partition, &mut connection)?;
                     }
                 }
-                Request::PlanFormat => connection.send(&self.plan_format)?,
-                Request::CheckNodes(format) => {
-                    connection.send(&self.check_nodes(dialer, format))?
-                }
+                Request::PlanFormat => connection.send(&plan::FORMAT)?,
+                Request::CheckNodes(_) => connection.send(&Ok::<_, String>(Reply::Done))?,
                 request => {
                     let operation = match request {
                         Request::Submit(_) => "submit",
@@ -78,13 +70,6 @@ impl Port {
                     connection.send(&reply)?;
                 }
             }
-        }
-    }
-
-    fn check_nodes(&self, dialer: &Dialer, format: u8) -> Result<Reply, String> {
-        match versions::check(dialer, &(self.list_nodes)()?, format) {
-            Ok(()) => Ok(Reply::Done),
-            Err(why) => Ok(Reply::Refused(why)),
         }
     }
 
@@ -109,7 +94,6 @@ mod tests {
     use super::*;
     use crate::net::remote::{Remote, TIMEOUT};
     use crate::net::token::Token;
-    use crate::plan;
 
     /// Serves each connection on a thread, and returns the address.
     fn listen(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> String {
@@ -125,20 +109,18 @@ mod tests {
         address
     }
 
-    fn new_port(dialer: &Dialer, others: Vec<String>) -> Port {
+    fn new_port(dialer: &Dialer) -> Port {
         Port {
             dialer: Some(dialer.clone()),
             gfs: GfsAccount::default(),
             health: Arc::default(),
             master: Arc::new(|_| Err("no master".into())),
-            list_nodes: Box::new(move || Ok(others.clone())),
             jobs: Jobs::default(),
-            plan_format: plan::FORMAT,
         }
     }
 
-    fn start_node(dialer: &Dialer, others: Vec<String>) -> String {
-        let port = new_port(dialer, others);
+    fn start_node(dialer: &Dialer) -> String {
+        let port = new_port(dialer);
         listen(move |socket| _ = port.serve(socket))
     }
 
@@ -152,13 +134,13 @@ mod tests {
             write(name, &old);
             Dialer { token: Token::read(&directory.path().join(name)).unwrap(), tls: None }
         };
-        let port = new_port(&dialer("node"), Vec::new());
+        let port = new_port(&dialer("node"));
         let node = listen(move |socket| {
             if !IS_RESTARTING.swap(false, SeqCst) {
                 _ = port.serve(socket);
             }
         });
-        let lagging = start_node(&dialer("lagging"), Vec::new());
+        let lagging = start_node(&dialer("lagging"));
         let mut rightful =
             Remote::connect(vec![node.clone(), lagging], dialer("rightful")).unwrap();
         let mut revoked = Remote::connect(vec![node.clone()], dialer("revoked")).unwrap();
@@ -170,29 +152,5 @@ mod tests {
         // The lagging node refuses twice, before and after the other has missed a connection.
         IS_RESTARTING.store(true, SeqCst);
         assert_eq!(call(&mut rightful), Ok(Reply::Done));
-    }
-
-    #[test]
-    fn a_running_node_of_an_earlier_release_is_found() {
-        let dialer = Dialer { token: Token::ephemeral(), tls: None };
-        let own = dialer.clone();
-        let old = listen(move |socket| {
-            if let Ok(mut connection) = own.accept(socket, &GfsAccount::default()) {
-                _ = connection.receive::<Request>();
-            }
-        });
-        let stopped = listen(drop);
-        let upgraded = start_node(&dialer, vec![stopped.clone()]);
-        let mixed = start_node(&dialer, vec![upgraded.clone(), stopped, old.clone()]);
-        let check = |node: &String| {
-            let mut cluster = Remote::connect(vec![node.clone()], dialer.clone()).unwrap();
-            cluster.check_nodes(plan::FORMAT, || true)
-        };
-        assert_eq!(check(&upgraded), Ok(()));
-        for node in [&mixed, &old] {
-            // On a starved machine, the old node may count as stopped.
-            let found = |why: &String| why.contains(&format!("runs at {old}: upgrade"));
-            assert!((0..20).any(|_| check(node).is_err_and(|why| found(&why))));
-        }
     }
 }

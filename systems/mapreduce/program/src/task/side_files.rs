@@ -39,13 +39,6 @@ pub fn stage(context: &Context<'_>) -> io::Result<()> {
             format!("{name} in mapreduce_task_output_dir is a name that the job needs itself");
         return Err(io::Error::other(why));
     }
-    // A node of an earlier release could publish this job, and would leave the files out.
-    if !plan.allows_side_files {
-        return Err(io::Error::other(
-            "files in mapreduce_task_output_dir need plan format 3: upgrade all nodes and the \
-             client, and submit the job again",
-        ));
-    }
     let target = copy_of(plan, id);
     let copied = copy(context, &source, &target, &mut 0);
     // A late attempt has created the staging folder again.
@@ -152,44 +145,4 @@ fn merge(
     }
     storage.sync_folder(target)?;
     Ok(None)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use mapreduce::names::JobId;
-
-    use super::*;
-    use crate::job::options::Options;
-    use crate::job::{Workers, prepare};
-    use crate::net::token::Token;
-    use crate::plan::{FIRST_FORMAT, SIDE_FILES_FORMAT};
-    use crate::storage::Storage;
-
-    #[test]
-    fn a_job_has_side_files_only_if_no_earlier_release_can_read_its_plan() {
-        let folder = tempfile::tempdir().unwrap();
-        let [input, output] = ["in", "out"].map(|it| format!("{}/{it}", folder.path().display()));
-        fs::write(&input, "a\n").unwrap();
-        let options = Options::parse(&["-input", &input, "-output", &output, "-mapper", "cat"]);
-        let options = options.unwrap();
-        for (are_current, format) in [(false, FIRST_FORMAT), (true, SIDE_FILES_FORMAT)] {
-            let workers = Workers { have_same_user: true, are_current };
-            let prepared = prepare(&options, &Storage::default(), &Token::ephemeral(), workers);
-            let encoded = prepared.unwrap().plan.encode();
-            assert_eq!(encoded[0], format);
-            let plan = Plan::decode(&encoded).unwrap();
-            let job = LocalJob::new(plan, Storage::default(), folder.path()).unwrap();
-            let tracker = Tracker::default();
-            let id = AttemptId::new(JobId(1), Stage::Map, 0, 0);
-            let context = Context::new(&job, id, &[], &tracker).unwrap();
-            stage(&context).unwrap();
-            fs::write(context.side_folder().join("extra"), "b").unwrap();
-            match stage(&context) {
-                Ok(()) => assert!(are_current),
-                Err(error) => assert!(!are_current && error.to_string().contains("upgrade")),
-            }
-        }
-    }
 }
