@@ -217,11 +217,6 @@ impl Instance {
         self.tags.iter().any(|own| own.eq_ignore_ascii_case(tag))
     }
 
-    /// Returns whether the name of its service could be that of a host.
-    pub fn has_plain_name(&self) -> bool {
-        check_name("", &self.service, 128).is_ok()
-    }
-
     /// Checks its names and limits.
     ///
     /// # Errors

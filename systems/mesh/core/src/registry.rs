@@ -9,7 +9,7 @@
 //! are times of day, because no other clock outlasts the agent. The next start removes them from
 //! the store before it acknowledges a report.
 //!
-//! A stored deadline can be too early: the clock may have jumped, and release 4 stored estimates.
+//! A stored deadline can be too early: the clock may have jumped, and old records have estimates.
 //! So it decides a check's result, but sessions and the deregistration wait for one more time to
 //! live.
 

@@ -153,8 +153,8 @@ impl Entry {
     }
 }
 
-/// Returns entries, and an index that grows whenever they change. `has_marks` says that all agents
-/// mark their deletions by directory. Otherwise the last deletion of any entry counts.
+/// Returns entries, and an index that grows whenever they change. With `has_marks`, it reads the
+/// marks of deletions by directory. Otherwise the last deletion of any entry counts.
 pub(super) fn read(
     draft: &mut Draft,
     key: &str,

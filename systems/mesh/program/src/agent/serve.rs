@@ -156,7 +156,6 @@ impl Serve {
         Sources {
             paths: self.services.clone(),
             node_meta: self.node_meta.iter().cloned().collect(),
-            holds_upgrade: self.hold.hold_upgrade,
         }
     }
 
@@ -236,8 +235,7 @@ impl Serve {
         if seeds.len() > MAX_SEEDS {
             return Err(Failure::new(format!("--join takes at most {MAX_SEEDS} addresses")));
         }
-        let level = if self.hold.hold_upgrade { api::upgrade::HELD_TAG } else { api::upgrade::TAG };
-        let tags = [("role", "mesh"), ("dc", datacenter), ("build", VERSION), level];
+        let tags = [("role", "mesh"), ("dc", datacenter), ("build", VERSION), api::upgrade::TAG];
         let tags = BTreeMap::from(tags.map(|(name, value)| (name, value.to_string())));
         let me = Member { name, address, meta: encode_tags(&tags), versions: VERSIONS[..].into() };
         let period = Duration::from_millis(self.agent.gossip_interval);

@@ -112,11 +112,8 @@ pub async fn execute(
 
 /// Has the core execute a command.
 async fn call(running: &Arc<Running>, command: Command) -> Result<(), Refusal> {
-    if matches!(&command, Command::AddCheck(owner, _) if owner == NODE) {
-        upgrade::require(running, upgrade::Feature::Nodes, "a check of a node")?;
-    }
-    if let Command::Register { instance, .. } = &command {
-        upgrade::check_instance(running, instance)?;
+    if matches!(command, Command::Register { .. } | Command::AddCheck(..)) {
+        upgrade::check_agents(running)?;
     }
     let missing = match &command {
         Command::Deregister(id) | Command::AddCheck(id, _) | Command::Retag(id, _) => {

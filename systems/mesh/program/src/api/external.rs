@@ -49,11 +49,7 @@ pub fn deregistration(body: &[u8], datacenter: &str) -> Result<(String, Deregist
 
 /// Changes an external node. This agent's next answer has the change.
 pub async fn change(running: &Running, request: Request) -> Result<(), Refusal> {
-    if let Request::Register(registration) = &request {
-        registration.instance.iter().try_for_each(|it| upgrade::check_instance(running, it))?;
-        upgrade::check_address(running, &registration.node.address)?;
-        upgrade::require(running, upgrade::Feature::Nodes, "an external node")?;
-    }
+    upgrade::check_agents(running)?;
     match running.shared.perform(request).await.map_err(Refusal::of_store)? {
         (_, shared::Reply::Invalid(why)) => Err(Refusal::objection(why)),
         (revision, _) => {

@@ -8,7 +8,6 @@ use mesh::{Check, Instance, MAX_INSTANCES};
 use serde_json::{Map, Value};
 
 use super::definition::{self, Fields};
-use super::upgrade::suits_release_4;
 
 /// The places that define an agent's own instances and its node.
 #[derive(Clone)]
@@ -16,8 +15,6 @@ pub struct Sources {
     /// The files and folders.
     pub paths: Vec<PathBuf>,
     pub node_meta: BTreeMap<String, String>,
-    /// Whether every service must suit release 4.
-    pub holds_upgrade: bool,
 }
 
 /// The content of one file.
@@ -38,15 +35,6 @@ impl Sources {
             let fail = |why: String| file::fail(&path, why).to_string();
             let text = file::read(&path).map_err(|failure| failure.to_string())?;
             let found = parse(&text).map_err(fail)?;
-            if self.holds_upgrade
-                && let Some(Instance { id, .. }) =
-                    found.instances.iter().find(|it| !suits_release_4(it))
-            {
-                return Err(fail(format!(
-                    "with --hold-upgrade, the service {id:?} needs a DNS name as its name, and an \
-                     IP address or a host name as its address"
-                )));
-            }
             let inner = found.instances.iter().flat_map(|instance| &instance.checks);
             let checks = inner.chain(found.checks.iter().map(|(_, check)| check));
             let services = found.instances.iter().map(|instance| ("service", &instance.id));

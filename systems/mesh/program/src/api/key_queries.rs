@@ -17,7 +17,6 @@ use super::feeds::Feeds;
 use super::keys::describe;
 use super::parameters::{Consistency, Parameters, ReadOptions};
 use super::reply::{self, Refusal, Reply};
-use super::upgrade::{self, Feature};
 use crate::agent::{Progress, Running};
 
 /// The pause before a watch that has failed is opened again.
@@ -47,8 +46,6 @@ struct Answer {
     /// The revision of the store, and the index for the client.
     revision: u64,
     index: u64,
-    /// The number of keys. An old agent can delete one without raising the index.
-    count: usize,
     /// The content type and the body, unless nothing is found.
     found: Option<(&'static str, Bytes)>,
 }
@@ -210,8 +207,7 @@ impl Feed {
             return result.clone().map_err(Refusal::of_store);
         }
         let began = Instant::now();
-        let has_marks = query.scope != Scope::One
-            && upgrade::require(running, Feature::NamesAndMarks, "the marks").is_ok();
+        let has_marks = query.scope != Scope::One;
         let request = Request::Read {
             key: query.key.into(),
             scope: query.scope,
@@ -222,12 +218,11 @@ impl Feed {
             let shared::Reply::Entries(index, entries) = reply else {
                 unreachable!("A read returns entries.");
             };
-            let count = entries.len();
             let found = match last {
-                Some((_, Ok(old))) if old.index == index && old.count == count => old.found.clone(),
+                Some((_, Ok(old))) if old.index == index => old.found.clone(),
                 _ => query.render(&entries),
             };
-            Answer { revision, index, count, found }
+            Answer { revision, index, found }
         });
         *last = Some((began, result.clone()));
         result.map_err(Refusal::of_store)

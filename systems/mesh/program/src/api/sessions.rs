@@ -35,7 +35,7 @@ pub async fn create(running: &Running, body: &[u8]) -> Result<Value, Refusal> {
     if session.node.is_empty() {
         session.node = me;
     } else if session.node != me {
-        upgrade::require(running, upgrade::Feature::Nodes, "a session for another node")?;
+        upgrade::check_agents(running)?;
         catch_up(running).await.map_err(Refusal::of_store)?;
     }
     let session = running.read(|agent| {
