@@ -21,8 +21,6 @@ pub struct Answers {
     pub answers: Vec<Answer>,
     /// Why the others have not.
     pub failures: Vec<String>,
-    /// Whether a collector of an earlier release has answered [`Question::fallback`] instead.
-    pub has_fallback: bool,
 }
 
 /// What the answers to [`Question::Spans`] say about a trace.

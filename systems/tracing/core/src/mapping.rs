@@ -22,9 +22,6 @@ const CUT: &str = "The map has only the newest 200,000 spans of each collector."
 const UNJOINED: &str = "Too many of Zipkin's spans have parts to join them all, so a span may \
     lack a late error or count twice. Narrow the time range.";
 
-const OUTDATED: &str = "A collector of an earlier release cannot find the parts of Zipkin's spans \
-    outside the time range, so a span may lack a late error. Upgrade all collectors.";
-
 /// A map that is being filled.
 #[derive(Debug)]
 pub struct Mapping {
@@ -37,8 +34,6 @@ pub struct Mapping {
     is_cut: bool,
     /// Whether a limit has left parts unjoined.
     has_unjoined: bool,
-    /// Whether a collector cannot look for parts outside the range.
-    has_outdated_collector: bool,
 }
 
 #[derive(Debug)]
@@ -59,7 +54,6 @@ impl Mapping {
             latest: None,
             is_cut: false,
             has_unjoined: false,
-            has_outdated_collector: false,
         }
     }
 
@@ -95,7 +89,6 @@ impl Mapping {
         self.phase = match core::mem::replace(&mut self.phase, Phase::Finished) {
             Phase::Calls => {
                 self.is_cut = is_cut;
-                self.has_outdated_collector = all.has_fallback && self.starts != Filter::ANY.starts;
                 self.outlines = outlines;
                 if all.answers.iter().any(|it| it.next.is_some()) && !self.outlines.is_empty() {
                     let traces = self.outlines.iter().map(|outline| outline.trace).collect();
@@ -145,7 +138,6 @@ impl Mapping {
         let mut warnings = self.latest.unwrap_or_default().warnings(CUT);
         warnings.extend(self.is_cut.then(|| CUT.into()));
         warnings.extend(self.has_unjoined.then(|| UNJOINED.into()));
-        warnings.extend(self.has_outdated_collector.then(|| OUTDATED.into()));
         (self.outlines, warnings)
     }
 

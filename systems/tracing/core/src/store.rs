@@ -42,7 +42,7 @@ pub struct Store {
     mutant: Option<Mutant>,
     /// The bytes of a torn commit that recovery has discarded.
     pub discarded: u64,
-    /// The same bytes if release 4, which records no syncs, may have acknowledged them. That is so
+    /// The same bytes if they may be acknowledged in a folder without records of syncs. That is so
     /// if the first bad block has its full length, or an intact one follows it. Reads then warn
     /// until the next restart.
     pub suspect: u64,
@@ -109,21 +109,6 @@ impl Store {
         Store::open_with_steps(files, bounds, Steps::default(), mutant, report)
     }
 
-    /// Opens a store whose files release 4 can take over, and give back. The loss of the oldest
-    /// segments then goes unnoticed, as it does in that release.
-    ///
-    /// # Errors
-    /// Fails as [`Store::open`] does.
-    pub fn open_held(
-        files: &mut impl Files,
-        bounds: Bounds,
-        report: impl FnMut(usize, usize),
-    ) -> Result<Store, OpenError> {
-        let mut synced = read_slots(files)?;
-        synced.hold_upgrade(files)?;
-        Store::open_with_slots(files, synced, bounds, Steps::default(), None, report)
-    }
-
     pub(crate) fn open_with_steps(
         files: &mut impl Files,
         bounds: Bounds,
@@ -132,17 +117,6 @@ impl Store {
         report: impl FnMut(usize, usize),
     ) -> Result<Store, OpenError> {
         let synced = read_slots(files)?;
-        Store::open_with_slots(files, synced, bounds, steps, mutant, report)
-    }
-
-    fn open_with_slots(
-        files: &mut impl Files,
-        mut synced: Slots,
-        bounds: Bounds,
-        steps: Steps,
-        mutant: Option<Mutant>,
-        mut report: impl FnMut(usize, usize),
-    ) -> Result<Store, OpenError> {
         let numbers = find_segments(files, &mut synced)?;
         let index = Index { steps, ..Index::default() };
         let mut store = Store { index, synced, bounds, mutant, discarded: 0, suspect: 0 };

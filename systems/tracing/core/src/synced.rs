@@ -8,7 +8,6 @@
 //! On a copy-on-write disk even that needs room, which only the deletion can make. The store then
 //! first removes the empty file `synced.exact`. Without that file, a record of a segment before all
 //! existing ones is *stale*, and shows no loss. The file returns once such records are erased.
-//! It stays away while an upgrade is held, because release 4 deletes segments and erases no record.
 //!
 //! The file `synced` is a row of slots. Each lies in one sector, so it is never torn. A slot
 //! whose checksum is wrong is free.
@@ -57,8 +56,6 @@ pub struct Slots {
     free: Vec<u64>,
     /// Whether [`EXACT_FILE`] exists.
     is_exact: bool,
-    /// Whether it must not exist.
-    holds_upgrade: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -68,7 +65,7 @@ struct Slot {
 }
 
 impl Slots {
-    /// Reads the file. Release 4 has none.
+    /// Reads the file, which a folder of an earlier format lacks.
     pub fn read(files: &impl Files) -> Result<Slots, Error> {
         // This comes first, because a running store creates it after it has erased stale records.
         let is_exact = match files.read(EXACT_FILE, 0, 0) {
@@ -155,12 +152,6 @@ impl Slots {
         }
     }
 
-    /// Makes sure that the deletions of release 4 will not count as losses.
-    pub fn hold_upgrade(&mut self, files: &mut impl Files) -> Result<(), Error> {
-        self.holds_upgrade = true;
-        self.allow_stale(files)
-    }
-
     fn allow_stale(&mut self, files: &mut impl Files) -> Result<(), Error> {
         self.is_exact = false;
         ignore_missing(files.remove(EXACT_FILE))?;
@@ -174,9 +165,6 @@ impl Slots {
         }
         for segment in Vec::from_iter(self.used.range(..oldest).map(|(segment, _)| *segment)) {
             self.erase(files, segment)?;
-        }
-        if self.holds_upgrade {
-            return Ok(());
         }
         files.create(EXACT_FILE)?;
         files.sync_name(EXACT_FILE)?;

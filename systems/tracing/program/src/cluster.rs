@@ -81,21 +81,17 @@ impl Cluster {
     /// Asks each collector the question that belongs to its name, if there is one.
     pub async fn ask(&self, question: impl Fn(&str) -> Option<Question>) -> Result<Answers> {
         let ask = async |peer: Option<Remote>| {
-            let mut is_fallback = false;
             let name = peer.as_ref().map_or(OWN_NAME.into(), |peer| peer.url.to_string());
             let answer = match (question(&name)?, peer) {
                 (question, None) => self.own.answer(question).await.map_err(|it| it.text),
-                (question, Some(peer)) => {
-                    self.ask_peer(&peer, &question, &mut is_fallback).await.transpose()?
-                }
+                (question, Some(peer)) => self.ask_peer(&peer, &question).await.transpose()?,
             };
-            Some((name, answer, is_fallback))
+            Some((name, answer))
         };
         let all = [None].into_iter().chain(self.remotes()?.into_iter().map(Some));
         let mut found = Answers::default();
         let outcomes = join_all(Vec::from_iter(all.map(ask))).await;
-        for (name, answer, is_fallback) in outcomes.into_iter().flatten() {
-            found.has_fallback |= is_fallback;
+        for (name, answer) in outcomes.into_iter().flatten() {
             found.record(name, answer);
         }
         Ok(found)
@@ -113,21 +109,12 @@ impl Cluster {
         Ok([own].into_iter().chain(others.into_iter().flatten()).collect())
     }
 
-    /// Returns the answer of a peer, or `None` if it is this collector. An earlier release refuses
-    /// a question that it does not know, and then gets its fallback, which sets `is_fallback`.
-    async fn ask_peer(
-        &self,
-        peer: &Remote,
-        question: &Question,
-        is_fallback: &mut bool,
-    ) -> Outcome<Option<Answer>> {
-        let encode = |it: &Question| postcard::to_vec(it).expect("A question has an encoding.");
-        let mut response = self.call(peer, QUESTION, encode(question)).await?;
+    /// Returns the answer of a peer, or `None` if it is this collector.
+    async fn ask_peer(&self, peer: &Remote, question: &Question) -> Outcome<Option<Answer>> {
+        let question = postcard::to_vec(question).expect("A question has an encoding.");
+        let response = self.call(peer, QUESTION, question).await?;
         if response.status() == StatusCode::BAD_REQUEST {
-            let fallback =
-                question.fallback().ok_or("it does not know this question: upgrade it")?;
-            response = self.call(peer, QUESTION, encode(&fallback)).await?;
-            *is_fallback = true;
+            return Err("it does not know this question: upgrade it".into());
         }
         decode(peer, response)
     }

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use commands::failure::Failure;
 use commands::file;
 use commands::print::print_notice;
-use commands::service::hold::HoldFlag;
 use commands::watch::ProgressLine;
 use dapper::batch::Batch;
 use dapper::commit::{Committer, Effect, View};
@@ -96,7 +95,6 @@ impl Collector {
     pub fn open(
         path: &Path,
         max_disk_mib: Option<u64>,
-        hold: HoldFlag,
         gate: Option<Gate>,
         failed: tokio::sync::mpsc::UnboundedSender<Failure>,
     ) -> std::result::Result<Collector, Failure> {
@@ -110,11 +108,7 @@ impl Collector {
         let report = |read: usize, all: usize| {
             progress.show(format_args!("{}: {read} of {all} segments read", path.display()));
         };
-        let opened = if hold.hold_upgrade {
-            Store::open_held(&mut folder, bounds, report)
-        } else {
-            Store::open_with_progress(&mut folder, bounds, None, report)
-        };
+        let opened = Store::open_with_progress(&mut folder, bounds, None, report);
         progress.clear();
         let store = opened.map_err(|error| match error {
             OpenError::Files(error) => file::fail(path, describe(&error)),

@@ -25,12 +25,12 @@ pub enum Question {
     /// Asks for the spans of a trace, as an export in [`Answer::bytes`].
     Spans(TraceId),
     /// Asks for at most this many traces with a matching span before a position, in the order of
-    /// arrival. Only collectors of release 3 ask this.
+    /// arrival. Tests compare the ranked search with it.
     Matches(Filter, Position, usize),
     /// Asks for the outlines of these traces.
     Outlines(Vec<TraceId>),
-    /// Asks for the outlines of the newest spans that start in this range.
-    Recent((u64, u64)),
+    /// Keeps the numbers of the later questions. No collector asks it.
+    Retired,
     /// Asks for the names of the services.
     Services,
     /// Asks for whole blocks before a position, in [`Answer::bytes`].
@@ -46,8 +46,9 @@ pub enum Question {
     /// Asks for the [operations](Answer::operations) among the newest spans of a service.
     /// [`Answer::matches`] holds a part for each trace in which joining may change them.
     Operations(String),
-    /// Asks as [`Question::Recent`] does. A span that names its callee also gets a child of that
-    /// service with the ID 0, which stands for the span that the callee may not send.
+    /// Asks for the outlines of the newest spans that start in this range. A span that names its
+    /// callee also gets a child of that service
+    /// with the ID 0, which stands for the span that the callee may not send.
     /// [`Answer::next`] is set if the collector may have parts outside the range.
     Calls((u64, u64)),
     /// Asks as [`Question::Operations`] does, but skips these traces.
@@ -130,7 +131,7 @@ pub struct Outline {
     pub name: Arc<str>,
     /// Whether its status is an error.
     pub is_error: bool,
-    /// Its marks. They travel in [`Answer::bytes`], which earlier releases ignore beside outlines.
+    /// Its marks. They travel in [`Answer::bytes`].
     #[serde(skip)]
     pub marks: Marks,
 }
@@ -240,15 +241,5 @@ impl Question {
     /// Fails if the disk does.
     pub fn answer(&self, index: &Index, files: &impl Files) -> Result<Answer, Error> {
         scan::answer(self, index, files)
-    }
-
-    /// Returns the question for a collector of release 3 that refuses this one.
-    pub fn fallback(&self) -> Option<Question> {
-        match self {
-            Question::Calls(starts) => Some(Question::Recent(*starts)),
-            // It has no question for those parts, so the fallback asks for nothing.
-            Question::PartsOutside(..) => Some(Question::Outlines(Vec::new())),
-            _ => None,
-        }
     }
 }

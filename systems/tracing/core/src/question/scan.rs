@@ -29,14 +29,14 @@ pub fn answer(question: &Question, index: &Index, files: &impl Files) -> Result<
         Question::Operations(service) => scan.operations(service, &[])?,
         Question::OperationsOutside(service, traces) => scan.operations(service, traces)?,
         Question::Calls(starts) => {
-            scan.recent(*starts, true)?;
+            scan.recent(*starts)?;
             scan.answer.next = scan.find_parts_outside(*starts);
         }
         Question::PartsOutside(starts, traces) => scan.parts_outside(*starts, traces)?,
         Question::Reports(starts, ids) => scan.reports(*starts, ids)?,
         Question::Matches(filter, before, limit) => scan.matches(filter, *before, *limit)?,
         Question::Outlines(traces) => scan.outlines(&traces[..traces.len().min(MAX_RESULTS)])?,
-        Question::Recent(starts) => scan.recent(*starts, false)?,
+        Question::Retired => {}
         Question::Services => scan.services(),
         Question::Blocks(before) => scan.blocks(*before)?,
         Question::Candidates(filter, below, limit) => {
@@ -265,7 +265,7 @@ impl<F: Files> Scan<'_, F> {
                 scan.open_if_matching(block, filter, &keys)
             };
             for (_, origin, span) in anchors_in(&export, filter) {
-                // Earlier releases join nothing, so they also get the least part that matches.
+                // The least part that matches is an anchor too.
                 let group = (span.trace, span.marks.is_part);
                 let key = anchor_key(SpanId::of(span.parent), span.start);
                 if traces.contains(&span.trace) && least.get(&group).is_none_or(|it| key < *it) {
@@ -305,7 +305,7 @@ impl<F: Files> Scan<'_, F> {
         })
     }
 
-    fn recent(&mut self, starts: (u64, u64), adds_callees: bool) -> Result<(), Error> {
+    fn recent(&mut self, starts: (u64, u64)) -> Result<(), Error> {
         let (filter, mut scanned) = (Filter { starts, ..Filter::ANY }, 0);
         let is_wanted = |extent: &Extent| filter.may_match(extent);
         self.visit(Position::NEWEST, is_wanted, |scan, block| {
@@ -318,9 +318,7 @@ impl<F: Files> Scan<'_, F> {
             let spans = otlp::spans(&export).map(|(origin, span)| (origin, Span::of(span)));
             for (origin, span) in spans.filter(|(_, span)| filter.matches(span, &[])) {
                 scan.add_outline(&origin, &span);
-                if adds_callees {
-                    scan.answer.outlines.extend(scan.outliner.outline_callee(&span));
-                }
+                scan.answer.outlines.extend(scan.outliner.outline_callee(&span));
             }
             true
         })

@@ -122,18 +122,3 @@ fn a_real_loss_is_still_reported_after_a_deletion_on_a_full_disk() {
     let lost = store.index().segments().next().unwrap();
     assert_eq!(damage(&without(&disk, lost.number)), lost.totals.bytes);
 }
-
-#[test]
-fn a_segment_that_release_4_has_deleted_after_a_held_upgrade_is_no_loss() {
-    for is_held in [false, true] {
-        let (mut store, mut disk) = full_store();
-        disk.0.is_full = false;
-        if is_held {
-            store = Store::open_held(&mut disk, LARGE, |_, _| {}).unwrap();
-        }
-        add(&mut store, &mut disk, 51);
-        let mut image = disk.0.durable();
-        image.remove(&file_name(1)).unwrap();
-        assert_eq!(damage(&image) == 0, is_held);
-    }
-}

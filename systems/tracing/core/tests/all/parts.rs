@@ -25,8 +25,6 @@ const TICK: u64 = 600 * 1_000_000_000;
 
 struct Cluster {
     collectors: [(Store, MemoryFiles); 2],
-    /// Whether the first collector runs release 3, which knows none of the questions of a map.
-    is_mixed: bool,
 }
 
 impl Cluster {
@@ -36,7 +34,7 @@ impl Cluster {
             let bounds = Bounds { segment_bytes: 2_000, ..Bounds::for_disk(64 << 20) };
             (Store::open(&mut files, bounds, None).unwrap(), files)
         });
-        Cluster { collectors, is_mixed: false }
+        Cluster { collectors }
     }
 
     /// Returns collectors that have these spans, each as one report.
@@ -54,13 +52,7 @@ impl Cluster {
     fn ask(&self, question: &Question) -> Answers {
         let mut all = Answers::default();
         for (at, (store, files)) in self.collectors.iter().enumerate() {
-            let mut asked = Some(question.clone());
-            if self.is_mixed && at == 0 {
-                asked = question.fallback();
-                all.has_fallback |= asked.is_some();
-            }
-            let answer = asked.map(|it| it.answer(store.index(), files).unwrap());
-            all.record(at.to_string(), answer.ok_or("unknown question".into()));
+            all.record(at.to_string(), Ok(question.answer(store.index(), files).unwrap()));
         }
         all
     }
@@ -378,15 +370,4 @@ fn a_list_of_operations_warns_once_a_collector_has_too_many_traces_to_join() {
     assert_eq!(cluster.list_operations("a"), (expected, Vec::new()));
     cluster.add(0, &reports(limit + 2, "usual"));
     assert_eq!(cluster.list_operations("a").1.len(), 1);
-}
-
-#[test]
-fn a_map_with_a_range_warns_of_a_collector_of_release_3() {
-    let (spans, _) = draw_cluster(&mut Random::new(4));
-    let mut cluster = Cluster::of_whole(&spans);
-    let starts = (7 * TICK, u64::MAX);
-    assert!(cluster.map(starts).1.is_empty());
-    cluster.is_mixed = true;
-    expect_warning(cluster.map(starts).1, "Upgrade");
-    assert!(cluster.map(Filter::ANY.starts).1.is_empty());
 }

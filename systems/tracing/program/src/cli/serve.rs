@@ -120,7 +120,7 @@ struct Settings {
     /// are free, for Jaeger's query API and for the spans of Zipkin
     #[arg(long)]
     no_extra_ports: bool,
-    // Its formats are those of release 4, so the flag changes nothing.
+    // Its formats are those of release 5, so the flag changes nothing.
     #[command(flatten)]
     hold: HoldFlag,
 }
@@ -296,9 +296,8 @@ impl Settings {
             let max_disk_mib = self.max_disk_mib;
             // A large store takes minutes to read, and a signal must not wait for that.
             let (failed, (done, opened)) = (failed.clone(), oneshot::channel());
-            let hold = self.hold;
             std::thread::spawn(move || {
-                _ = done.send(Collector::open(&data, max_disk_mib, hold, gate, failed));
+                _ = done.send(Collector::open(&data, max_disk_mib, gate, failed));
             });
             let collector = tokio::select! {
                 () = lifetime.until_stop() => return Ok(()),

@@ -102,25 +102,9 @@ fn a_silent_collector_is_a_warning_beside_spans_and_an_error_without_them() {
 }
 
 #[test]
-fn the_map_names_a_callee_only_if_it_sends_no_span_and_asks_an_earlier_release_as_before() {
+fn the_map_names_a_callee_only_if_it_sends_no_span() {
     let folder = tempfile::tempdir().unwrap();
-    let earlier = TcpListener::bind("127.0.0.1:0").unwrap();
-    let server =
-        Server::start(folder.path(), &format!("--peers={}", earlier.local_addr().unwrap()));
-    std::thread::spawn(move || {
-        for stream in earlier.incoming().flatten() {
-            let mut input = BufReader::new(&stream);
-            let lines = input.by_ref().lines().map(Result::unwrap);
-            let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
-            let length = head.iter().find_map(|it| it.strip_prefix("content-length: ")).unwrap();
-            let mut question = vec![0; length.parse().unwrap()];
-            input.read_exact(&mut question).unwrap();
-            let is_known = matches!(postcard::from_bytes(&question), Ok(Question::Recent(_)));
-            let head = format!("HTTP/1.0 {} X\r\n\r\n", if is_known { 200 } else { 400 });
-            let answer = postcard::to_vec(&Answer::default()).unwrap();
-            (&stream).write_all(&[head.as_bytes(), &answer].concat()).unwrap();
-        }
-    });
+    let server = Server::start(folder.path(), "");
     let call =
         |id, parent, attributes| Draft { kind: 3, attributes, ..span(1, id, parent, "shop") };
     server.send(&[
@@ -142,7 +126,6 @@ fn the_map_names_a_callee_only_if_it_sends_no_span_and_asks_an_earlier_release_a
     let services = json!([["orders", true], ["pay", null], ["redis", true], ["shop", null]]);
     assert_eq!(list("services", ["name", "inferred"]), services);
     assert_eq!(map["warnings"], json!([]));
-    server.get("/api/operations?service=shop").expect(200, "upgrade it");
 }
 
 #[test]
