@@ -314,7 +314,7 @@ impl Storage for Files {
             return Err(wrong_image());
         }
         if forgetting::exists(&opened)? {
-            log::note_forgetting(&self.log.connection, self.log.holds_upgrade)?;
+            log::note_forgetting(&self.log.connection)?;
         }
         let staged_digests = digests::after(&opened, 0)?;
         digests::remove_all(&opened)?;

@@ -8,7 +8,6 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use bayou::{ReplicaId, State, Storage};
-use commands::service::hold::{HoldFlag, refusal_of_older_data};
 use node::health::Space;
 use node::{Gate, Histogram};
 
@@ -44,8 +43,6 @@ pub struct Folder {
     pub peers: PeerVerdicts,
     /// The faults that a test injects.
     gate: Option<Gate>,
-    /// Whether its log must stay readable for release 4.
-    holds_upgrade: bool,
     /// The replica, with the versions that its files had after the last request.
     open: Mutex<Option<(Replica, Vec<i64>)>>,
 }
@@ -74,7 +71,6 @@ impl Folder {
             path: path.into(),
             request_durations: Histogram::default(),
             load: node::admin::Load::default(),
-            holds_upgrade: false,
             peers: PeerVerdicts::default(),
             gate: None,
             open: Mutex::new(None),
@@ -85,21 +81,6 @@ impl Folder {
     /// Lets a test fill the disk through this file.
     pub fn with_gate(self, file: Option<&Path>) -> Result<Folder> {
         Ok(Folder { gate: file.map(Gate::open).transpose()?, ..self })
-    }
-
-    pub fn with_hold(self, hold: HoldFlag) -> Folder {
-        Folder { holds_upgrade: hold.hold_upgrade, ..self }
-    }
-
-    /// Fails if `--hold-upgrade` is set, and opening the replica would convert it.
-    pub fn check_hold(path: &Path, hold: HoldFlag) -> Result<()> {
-        if hold.hold_upgrade
-            && Folder::has_replica(path)
-            && Log::is_before_release_4(&path.join(files::LOG))?
-        {
-            return Err(invalid(refusal_of_older_data(path).to_string()));
-        }
-        Ok(())
     }
 
     /// Checks that the disk has room for writes that add data.
@@ -213,7 +194,6 @@ impl Folder {
             Some((replica, _)) => replica,
             None => self.load()?,
         };
-        replica.storage_mut().log.holds_upgrade = self.holds_upgrade;
         let result = work(&mut replica);
         // After a failure, only the files tell what has happened.
         if !matches!(result, Err(Error::Failed(_) | Error::Damaged(_))) {

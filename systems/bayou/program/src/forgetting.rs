@@ -34,9 +34,6 @@ impl Policy {
 /// name.
 pub fn forget(replica: &mut Replica, policy: Policy) -> Result<Option<WriteId>> {
     assert!(policy.forget_after <= Some(KEPT_OUTCOMES), "The later commits must be listed.");
-    if replica.storage().log.holds_upgrade {
-        return Ok(None);
-    }
     let kept = policy.kept.min(KEPT_OUTCOMES);
     let Some(commit) = replica.state().horizon(kept, policy.forget_after) else { return Ok(None) };
     replica.catch_up()?;

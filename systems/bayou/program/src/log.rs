@@ -42,8 +42,6 @@ pub struct Log {
     pub connection: Connection,
     /// The digests of the staged image. They enter the log together with its commits.
     pub staged_digests: Vec<digests::Entry>,
-    /// Whether it refuses the writes and snapshots that would raise its format.
-    pub holds_upgrade: bool,
 }
 
 /// The fields of a [`State`] before format 8.
@@ -52,22 +50,13 @@ type StateOfFormat7 = (ReplicaId, u64, Summary, Summary, u64);
 impl Log {
     pub fn open(file: &Path) -> Result<Log> {
         let connection = connection::open(file, SCHEMA, FORMAT_BEFORE_FORGETTING..=FORMAT, "FULL")?;
-        Ok(Log { connection, staged_digests: Vec::new(), holds_upgrade: false })
+        Ok(Log { connection, staged_digests: Vec::new() })
     }
 
     /// Returns the state in a log, which it neither changes nor upgrades.
     pub fn inspect(file: &Path) -> Result<State> {
-        let log = Log {
-            connection: connection::inspect(file)?,
-            staged_digests: Vec::new(),
-            holds_upgrade: false,
-        };
+        let log = Log { connection: connection::inspect(file)?, staged_digests: Vec::new() };
         log.load().map(|(_, state)| state)
-    }
-
-    /// Returns whether a log is from before release 4. It neither changes nor upgrades it.
-    pub fn is_before_release_4(file: &Path) -> Result<bool> {
-        Ok(format_of(&connection::inspect(file)?)? < FORMAT_BEFORE_FORGETTING)
     }
 
     pub fn load(&self) -> Result<(Identity, State)> {
@@ -95,7 +84,7 @@ impl Log {
                     if let Action::Update(operation) = &write.action
                         && operation.statements().eq([forgetting::STATEMENT])
                     {
-                        note_forgetting(&log, self.holds_upgrade)?;
+                        note_forgetting(&log)?;
                     }
                     let ((stamp, replica), number) = (key(&write.id), number.map(|it| it as i64));
                     own(&log, "INSERT INTO log VALUES (?, ?, ?, ?)")?.execute(params![
@@ -186,14 +175,7 @@ impl Log {
 }
 
 /// Gives a log the format that keeps out the programs which cannot forget.
-pub fn note_forgetting(log: &Connection, holds_upgrade: bool) -> Result<()> {
-    if holds_upgrade && format_of(log)? < FORMAT {
-        return Err(Error::Failed(
-            "the primary has forgotten deleted keys, which release 4 cannot follow: start this \
-             replica without --hold-upgrade"
-                .into(),
-        ));
-    }
+pub fn note_forgetting(log: &Connection) -> Result<()> {
     Ok(log.execute_batch(&FormatField::UserVersion.mark(FORMAT))?)
 }
 

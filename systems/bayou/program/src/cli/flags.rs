@@ -40,9 +40,8 @@ pub struct ForgetAfter {
     /// and else 100000, or a lower --keep that you give]
     #[arg(long, value_name = "COMMITS")]
     #[arg(value_parser = clap::value_parser!(u64).range(..=KEPT_OUTCOMES))]
-    #[arg(conflicts_with = "hold_upgrade")]
     pub forget_after: Option<u64>,
-    // Release 4 cannot open a replica that has forgotten.
+    // Its formats are those of release 5, so the flag changes nothing.
     #[command(flatten)]
     pub hold: HoldFlag,
 }

@@ -83,7 +83,7 @@ pub fn next_term(known: u64, now: u64) -> u64 {
     if now > known { now } else { known + 1 + now % TERM_SPREAD }
 }
 
-/// Returns the warning for a restored primary. Release 3 restored every backup as a new database.
+/// Returns the warning for a restored primary.
 pub fn succession_warning(data: &Path) -> String {
     format!(
         "{} replaces the primary of its backup's database as soon as it meets one of those \

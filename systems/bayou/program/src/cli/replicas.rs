@@ -158,8 +158,7 @@ impl Invite {
 
 impl Truncate {
     pub fn run(self) -> Result<()> {
-        Folder::check_hold(&self.target.data, self.forget.hold)?;
-        let folder = self.target.open()?.with_hold(self.forget.hold);
+        let folder = self.target.open()?;
         folder.check_is_current()?;
         if self.forget.forget_after.is_some() && !folder.with(|it| Ok(it.state().is_primary()))? {
             return Err(invalid("only the primary can forget keys: leave out --forget-after"));

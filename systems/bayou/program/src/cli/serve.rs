@@ -107,8 +107,7 @@ impl Serve {
         let access = self.access()?;
         let peers = self.peers.iter().map(|url| self.secrets.peer(url)).collect::<Result<_>>()?;
         let hold = self.chores.forget.hold;
-        Folder::check_hold(&self.target.data, hold)?;
-        let folder = self.target.open()?.with_hold(hold);
+        let folder = self.target.open()?;
         let folder = Arc::new(folder.with_gate(self.disk_gate.as_deref())?);
         hold.notice().into_iter().for_each(print_notice);
         node::private::warning(&folder.path).into_iter().for_each(print_notice);
@@ -144,7 +143,6 @@ impl Serve {
             self.secrets.peer(url)?;
         }
         let data = &self.target.data;
-        Folder::check_hold(data, self.chores.forget.hold)?;
         warnings.extend(preflight::check_folder(data)?);
         if Folder::has_replica(data) {
             match Log::inspect(&data.join(files::LOG)) {
@@ -214,7 +212,6 @@ impl Up {
             )));
         }
         let hold = self.chores.forget.hold;
-        (0..flags.nodes).try_for_each(|node| Folder::check_hold(&path(node), hold))?;
         hold.notice().into_iter().for_each(print_notice);
         let lifetime = Lifetime::begin(flags.with_parent)?;
         let _exporter = export::start(self.export.settings("bayou", "up"))?;
@@ -222,7 +219,7 @@ impl Up {
             |node| SocketAddr::from((Ipv4Addr::LOCALHOST, flags.base_port + PORTS_PER_NODE * node));
         let (mut folders, mut replicas) = (Vec::new(), Vec::new());
         for node in 0..flags.nodes {
-            let folder = Arc::new(open_or_create(path(node), node, address(0))?.with_hold(hold));
+            let folder = Arc::new(open_or_create(path(node), node, address(0))?);
             let clients = self.chores.max_clients(flags.nodes);
             server::start(folder.clone(), address(node), Access::default(), clients)?;
             replicas.push((api::status(&folder)?, format!("http://{}", address(node))));

@@ -251,24 +251,3 @@ fn the_formats_rise_only_once_a_replica_has_forgotten_keys() {
         }
     }
 }
-
-#[test]
-fn a_held_primary_forgets_nothing() {
-    let it = Workspace::empty();
-    it.ok("p", &["create"]);
-    it.write("p", &[SCHEMA, FILL, EMPTY]);
-    it.refuses("p", &["truncate", "--hold-upgrade", "--forget-after=0"], "cannot be used with");
-    it.ok("p", &["truncate", "--keep=0", "--hold-upgrade"]);
-    assert_eq!(log_format(&it, "p"), 10);
-    it.ok("p", &["truncate", "--keep=0"]);
-    assert_eq!(log_format(&it, "p"), 11);
-}
-
-#[test]
-fn a_replica_from_before_release_4_cannot_be_held() {
-    let it = Workspace::empty();
-    it.copy(source("program/tests/samples/v1"), "old");
-    let before = fs::read(it.path("old/log.db")).unwrap();
-    it.refuses("old", &["serve", "--hold-upgrade", "--with-parent"], "before release 4");
-    assert!(fs::read(it.path("old/log.db")).unwrap() == before);
-}
