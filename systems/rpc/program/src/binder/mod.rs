@@ -19,7 +19,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use commands::system::{DrillProfile, FormatGate, OverRaft, Replication, SetRecords, System};
+use commands::system::{DrillProfile, OverRaft, Replication, SetRecords, System, raise_format};
 use node::{Address, Config, Handle, Protocol};
 use procedures::{Arrival, Node, SERVED};
 use replica::joiner::Place;
@@ -38,8 +38,6 @@ pub struct Flags {}
 
 /// Raft, and beside it a socket for UDP.
 pub struct WithDatagrams;
-
-const GATE: FormatGate = FormatGate::new(FORMAT);
 
 type Raft = OverRaft<Binder>;
 type Process = <Raft as Replication>::Process;
@@ -128,7 +126,7 @@ impl Replication for WithDatagrams {
         let state = Raft::default().state(handle.clone(), own, config);
         let node = Arc::new(Node { state, host, listen, locks: changes::Locks::default() });
         tokio::spawn(datagrams::serve(socket, node.clone()));
-        tokio::spawn(node::housekeeping(upgrade(node.clone(), handle, config.clone())));
+        tokio::spawn(node::housekeeping(upgrade(node.clone(), handle)));
         ipv6_loopback::serve(&node);
         #[cfg(unix)]
         unix_socket::serve(&node);
@@ -136,22 +134,19 @@ impl Replication for WithDatagrams {
     }
 
     async fn answer(question: &[u8], config: &Config, handle: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = GATE.answer(question) {
-            return format;
-        }
         Raft::answer(question, config, handle).await
     }
 }
 
 /// Returns once the cluster has the newest format.
-async fn upgrade(node: Arc<Node>, handle: Handle<Process>, config: Config) {
-    let is_raised = || async {
-        let known = node.state.execute(Operation::Read(Query::IsUpgraded)).await;
-        known.map(|reply| reply == Reply::Done(true))
+async fn upgrade(node: Arc<Node>, handle: Handle<Process>) {
+    let raise = || async {
+        match node.state.execute(Operation::Read(Query::IsUpgraded)).await? {
+            Reply::Done(true) => Ok(()),
+            _ => node.state.execute(Operation::Update(Command::Upgrade)).await.map(drop),
+        }
     };
-    let raise =
-        || async { node.state.execute(Operation::Update(Command::Upgrade)).await.map(drop) };
-    GATE.repeat(&handle, || GATE.attempt(&handle, &config, is_raised(), raise())).await;
+    raise_format(&handle, FORMAT, raise).await;
 }
 
 /// Returns the machine of a node with this address. All of loopback is one machine.
