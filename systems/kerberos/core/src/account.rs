@@ -136,7 +136,7 @@ impl Account {
         self.salts.get(&kind).cloned().unwrap_or_else(|| principal::salt(realm, name))
     }
 
-    /// Returns whether it only describes the principal, so that an earlier release may ignore it.
+    /// Returns whether it only describes the principal, so that a database of format 2 can take it.
     pub(crate) fn is_descriptive(&self) -> bool {
         let Account { password_changed, modified, .. } = *self;
         let modified_by = self.modified_by.clone();

@@ -103,7 +103,7 @@ pub struct Standing {
 }
 
 impl Response {
-    /// Returns the encoding. The standings come last, where an earlier release ignores them.
+    /// Returns the encoding. The standings come last, and an old backup lacks them.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = crate::pack(self);
         if let Response::Principals(all) = self {

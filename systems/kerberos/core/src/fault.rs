@@ -78,7 +78,10 @@ impl Fault {
     }
 
     pub fn not_upgraded() -> Fault {
-        Fault::new(Reason::Failure, "that needs format 3: upgrade all nodes, and remove dead ones")
+        Fault::new(
+            Reason::Failure,
+            "the database still has an earlier format: try again in a moment",
+        )
     }
 
     pub fn wrong_master_key() -> Fault {

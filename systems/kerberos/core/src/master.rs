@@ -13,8 +13,7 @@ use crate::database::{Command, FORMAT, Realm};
 use crate::password_policy::PasswordPolicy;
 use crate::principal::{self, ADMIN_SERVICE, PASSWORD_SERVICE, Principal, ROOT, Rights};
 
-/// The use of the key for policies, and for accounts that restrict a principal. An earlier release
-/// would ignore such an account, so it must not be able to read the keys beside it.
+/// The use of the key for policies, and for accounts that restrict a principal.
 const STORED_ACCOUNTS: u32 = 1028;
 
 /// The keys that follow from the secret of a realm.

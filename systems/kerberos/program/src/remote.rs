@@ -48,7 +48,7 @@ pub enum Error {
     Protocol(Refusal),
     /// The administrators' service has refused the request, which has had no effect.
     Denied(String),
-    /// The node is of an earlier release, which lacks the request.
+    /// The node lacks the request.
     Unsupported,
 }
 

@@ -105,7 +105,7 @@ impl Task {
         Ok(plan)
     }
 
-    /// Returns the updates of a view as a change that the nodes of an earlier release understand.
+    /// Returns the updates of a view as a change that a database before format 3 can take.
     fn in_format_2(&self, view: &mut View) -> Result<Change, Fault> {
         let new = view.updates.drain(..).filter_map(|(name, update)| match update {
             Update::Replace(principal) => Some((name, principal)),

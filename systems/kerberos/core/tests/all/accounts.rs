@@ -328,7 +328,7 @@ fn format_2_takes_only_what_an_earlier_release_would_obey() {
     let trust = NewKeys { keys: vec![realm::key("trust")], has_password: false };
     let trust = Request::Add("krbtgt/LAB@CORP".into(), trust, Rights::default());
     for request in [Request::Modify("alice".into(), Modification::default()), trust.clone()] {
-        assert!(site.administer(request).unwrap_err().contains("upgrade all nodes"));
+        assert!(site.administer(request).unwrap_err().contains("earlier format"));
     }
     // A change that a node has prepared in format 2 must not undo one of format 3.
     let ticket = site.log_in("alice", "second", PASSWORD_SERVICE).unwrap();

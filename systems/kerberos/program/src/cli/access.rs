@@ -25,9 +25,6 @@ use crate::secrets::{announced, read_master_key};
 /// The time after which a node counts as hung: twice that in which it fails a request by itself.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-const NOT_ONE_INSTANT: &str = "the node runs an earlier release, so the file may have only some of \
-                               the changes that were made meanwhile";
-
 /// The flags of every command of an administrator.
 #[derive(Args)]
 #[command(next_help_heading = "The node, and an administrator's credential")]
@@ -150,32 +147,25 @@ impl Admin {
         self.call_if_supported(request)?.ok_or_else(|| Failure::new(Error::Unsupported.to_string()))
     }
 
-    /// Passes each encrypted page of a backup to `visit`, with the number of its records. Returns a
-    /// warning if the pages are not of one instant.
+    /// Passes each encrypted page of a backup to `visit`, with the number of its records.
     pub fn back_up<E: From<Failure>>(
         &mut self,
         mut visit: impl FnMut(Bytes, usize) -> Result<(), E>,
-    ) -> Result<Option<String>, E> {
-        let mut request: fn(String) -> Request = Request::BackupInstant;
-        let mut warning = None;
+    ) -> Result<(), E> {
         let mut after = String::new();
         loop {
-            match self.call_if_supported(&request(after.clone()))? {
-                Some(Response::Page(_, _, 0)) => return Ok(warning),
-                Some(Response::Page(page, last, count)) => {
+            match self.call(&Request::BackupInstant(after))? {
+                Response::Page(_, _, 0) => return Ok(()),
+                Response::Page(page, last, count) => {
                     visit(page, count as usize)?;
                     after = last;
-                }
-                None if warning.is_none() => {
-                    request = Request::Backup;
-                    warning = Some(NOT_ONE_INSTANT.into());
                 }
                 _ => return Err(unexpected().into()),
             }
         }
     }
 
-    /// Returns the number that tells the realm from all others, unless the node is too old.
+    /// Returns the number that tells the realm from all others, unless the node runs release 5.
     pub fn identify(&mut self) -> Result<Option<u64>, Failure> {
         match self.call_if_supported(&Request::Identify)? {
             Some(Response::Number(number)) => Ok(Some(number)),

@@ -62,12 +62,12 @@ impl Backup {
     fn fetch(&self, output: &mut Output) -> io::Result<Summary> {
         let mut total = 0;
         let mut admin = self.access.connect()?;
-        let warning = admin.back_up(|page, count| {
+        admin.back_up(|page, count| {
             total += count;
             output.append(&page)
         })?;
         let origin = admin.identify()?.map(Origin::numbered).unwrap_or_default();
-        Ok(describe(total).with_origin(&origin).warn(warning))
+        Ok(describe(total).with_origin(&origin))
     }
 
     fn read(&self, data: &Path, output: &mut Output) -> io::Result<Summary> {

@@ -200,7 +200,7 @@ impl Export {
         let mut text = exporter.begin();
         let mut count = 0;
         let changing = || Failure::new("the master key is changing: retry with the new one");
-        let warning = admin.back_up(|sealed, _| {
+        admin.back_up(|sealed, _| {
             let (_, page) = master.open_page(&sealed).ok_or_else(changing)?;
             for (name, stored) in page.iter().filter(|(name, _)| name != ROOT) {
                 text += &match PasswordPolicy::name_in(name) {
@@ -216,9 +216,6 @@ impl Export {
             }
             Ok::<(), Failure>(())
         })?;
-        if let Some(warning) = warning {
-            print_notice(warning);
-        }
         write_private(path, text.as_bytes()).map_err(|error| file::fail(path, error))?;
         let name = path.to_string_lossy();
         let json = json!({ "file": name, "records": count });

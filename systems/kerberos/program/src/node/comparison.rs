@@ -129,7 +129,7 @@ fn note_differences(centre: &Centre, others: &OtherRules) {
     *differing = others.keys().copied().collect();
 }
 
-/// Reads an answer, unless it is the error of an earlier version.
+/// Reads an answer, unless it is an error.
 fn parse(answer: &[u8]) -> Option<Rules> {
     let (digest, rest) = answer.strip_prefix(QUESTION)?.split_first_chunk()?;
     let text = rest.strip_prefix(ACL_MARK).map(String::from_utf8_lossy);

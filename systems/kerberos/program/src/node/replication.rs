@@ -7,8 +7,8 @@ use std::time::Duration;
 use commands::failure::UNKNOWN;
 use commands::print::print_notice;
 use commands::system::{
-    FormatGate, MemberProcess, Ordered, OverRaft, Replication, answer_member_question,
-    change_members,
+    MemberProcess, Ordered, OverRaft, Replication, answer_member_question, change_members,
+    raise_format,
 };
 use kerberos::database::{Command, Database, FORMAT, Query, Realm, Reply};
 use kerberos::principal::{Principal, ROOT};
@@ -24,8 +24,6 @@ use super::centre::Centre;
 use super::flags::Settings;
 use super::{comparison, master_change, ports};
 use crate::secrets::entropy;
-
-const GATE: FormatGate = FormatGate::of_byte(FORMAT).with_previous(3);
 
 /// The pause before a step of the start is tried again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -79,9 +77,7 @@ impl Replication for Replicas {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        GATE.answer(question).is_some()
-            || question == comparison::QUESTION
-            || question.starts_with(master_change::QUESTION)
+        question == comparison::QUESTION || question.starts_with(master_change::QUESTION)
     }
 
     fn adopt(question: Question, centre: &Arc<Centre>) -> Option<Question> {
@@ -93,9 +89,6 @@ impl Replication for Replicas {
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = GATE.of_node(config).answer(question) {
-            return format;
-        }
         if question.starts_with(master_change::QUESTION) {
             return master_change::answer(question);
         }
@@ -117,33 +110,12 @@ async fn read_realm(centre: &Centre, found: Command) -> (Realm, Option<Principal
     }
 }
 
-/// Returns the format that this node gives to a realm.
-fn target_format(config: &Config) -> u8 {
-    GATE.of_node(config).target() as u8
-}
-
-/// Returns once the realm has that format.
-async fn upgrade(node: &Handle<Process>, centre: &Centre, config: &Config) {
-    let gate = GATE.of_node(config);
-    let format = target_format(config);
-    let is_raised = || async {
-        let known = centre.database.execute(Operation::Read(Query::Snapshot(Vec::new()))).await;
-        known.map(|reply| matches!(reply, Reply::Snapshot(realm, _) if realm.format >= format))
-    };
-    let command = Operation::Update(Command::UpgradeTo(format));
-    let raise = || async { centre.database.execute(command.clone()).await.map(drop) };
-    gate.repeat(node, || gate.attempt(node, config, is_raised(), raise())).await;
-}
-
 /// Creates the realm if it is new, and otherwise checks that it is this node's.
 async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, config: Config) {
     let Settings { realm, files, .. } = settings;
     let own = files.master.realm(&realm);
     node.ready().await;
-    let mut founding = files.master.found(&realm, &mut entropy());
-    if let Command::Found(new, _) = &mut founding {
-        new.format = target_format(&config);
-    }
+    let founding = files.master.found(&realm, &mut entropy());
     let (known, root) = read_realm(&centre, founding).await;
     let can_read = root.is_some_and(|root| centre.kdc().can_read(&known, &root));
     let is_new = !config.data.join(CHECKED_MARK).exists();
@@ -160,8 +132,10 @@ async fn found(node: Handle<Process>, centre: Arc<Centre>, settings: Settings, c
             give_up(format!("cannot write to {}: {error}", config.data.display()));
         }
         _ = centre.is_founded.set(());
-        if known.format < target_format(&config) {
-            node::housekeeping(upgrade(&node, &centre, &config)).await;
+        if known.format < FORMAT {
+            let command = Operation::Update(Command::UpgradeTo(FORMAT));
+            let raise = || async { centre.database.execute(command.clone()).await.map(drop) };
+            node::housekeeping(raise_format(&node, FORMAT.into(), raise)).await;
         }
         if files.next_master.is_some() {
             master_change::run(&node, &centre, &config).await;

@@ -80,7 +80,7 @@ fn is_generated(text: &str) -> bool {
     let realm = values("default_realm = ").next().unwrap_or_default();
     let ports = values("kdc = 127.0.0.1:").filter_map(|port| port.parse().ok());
     let current = configuration(realm, ports);
-    // An earlier release wrote no `admin_server`.
+    // An old file has no `admin_server`.
     let earlier = current.split_inclusive('\n').filter(|line| !line.contains("admin_server"));
     text == current || text == String::from_iter(earlier)
 }
