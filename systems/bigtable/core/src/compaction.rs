@@ -70,7 +70,6 @@ impl Compaction {
             schema,
             micros: cx.micros,
             keeps_deletions,
-            cuts_rows: !cx.view.has_older_server,
             block_bytes: cx.settings.block_bytes,
             file_bytes: cx.settings.file_bytes.max(1),
             batch: BATCH.min(cx.settings.max_batch),

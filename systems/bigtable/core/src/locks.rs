@@ -39,16 +39,10 @@ pub struct View {
     pub servers: BTreeMap<Session, Holder>,
     /// The master's session, and the revision of its lock.
     pub master: Option<(Session, u64)>,
-    /// Whether some server cannot read the newest version of SSTables.
-    pub has_older_server: bool,
-    /// Whether some server would replay a log without sealing it.
-    pub has_server_without_seals: bool,
-    /// A server that cannot read the newest version of METADATA.
-    server_without_backups: Option<NodeId>,
 }
 
 /// The value of a server's lock. Three bytes follow it: the newest versions of SSTables, of
-/// METADATA and of logs that the server reads. Earlier releases write and notice fewer.
+/// METADATA and of logs that the server reads. Only release 5 looks at them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Holder {
     pub node: NodeId,
@@ -106,25 +100,12 @@ impl View {
         })
     }
 
-    /// Refuses instances, backups and renames while a server cannot take part in them.
-    pub fn check_administration(&self) -> Result<(), Error> {
-        let Some(node) = self.server_without_backups else { return Ok(()) };
-        Err(Error::unimplemented(format!(
-            "{node} runs a release without instances and backups. Upgrade all servers first."
-        )))
-    }
-
     fn parse(revision: u64, keys: &[Key]) -> View {
         let mut view = View { revision, ..View::default() };
         for key in keys {
             if key.name == MASTER {
                 view.master = Some((postcard::from_bytes(&key.value).unwrap_or(0), key.revision));
-            } else if let Ok((holder, rest)) = postcard::take_from_bytes::<Holder>(&key.value) {
-                view.has_older_server |= rest.first().is_none_or(|version| *version < VERSION);
-                if rest.get(1).is_none_or(|version| *version < METADATA_FORMAT) {
-                    view.server_without_backups = Some(holder.node);
-                }
-                view.has_server_without_seals |= rest.get(2).is_none_or(|it| *it < LOG_VERSION);
+            } else if let Ok(holder) = postcard::from_bytes::<Holder>(&key.value) {
                 view.servers.insert(key.revision, holder);
             }
         }
@@ -190,8 +171,7 @@ impl Locks {
             (Some(lease), None) if cx.view.session_of(cx.me).is_none() => {
                 let description = self.description.clone();
                 let holder = Holder { node: cx.me, lease, description };
-                let log_version = if cx.settings.holds_upgrade { VERSION } else { LOG_VERSION };
-                (server_key(cx.me), encode(&(holder, VERSION, METADATA_FORMAT, log_version)))
+                (server_key(cx.me), encode(&(holder, VERSION, METADATA_FORMAT, LOG_VERSION)))
             }
             (_, Some(session)) if cx.view.master.is_none() => (MASTER.into(), encode(&session)),
             _ => return,

@@ -161,7 +161,7 @@ impl Log {
                 break;
             }
             let length = left.min(limit).min((segment + 1) * self.segment_bytes - self.cut);
-            let record = Some(self.record(&self.buffer[taken..][..length as usize], cx));
+            let record = Some(self.record(&self.buffer[taken..][..length as usize]));
             let group = Group { end: self.cut + length, record, file: None, has_failed: false };
             self.send(self.cut, &group, cx);
             self.groups.insert(self.cut, group);
@@ -250,8 +250,8 @@ impl Log {
     }
 
     /// Returns the record of the next group.
-    fn record(&self, content: &[u8], cx: &Context<'_>) -> Bytes {
-        if self.folder == Folder::Logs && !cx.view.has_server_without_seals {
+    fn record(&self, content: &[u8]) -> Bytes {
+        if self.folder == Folder::Logs {
             return seal_for_log(self.cut, content);
         }
         let mut record = Vec::new();

@@ -32,8 +32,6 @@ pub struct Merger {
     pub schema: Schema,
     pub micros: i64,
     pub keeps_deletions: bool,
-    /// Whether every server can read a row in parts.
-    pub cuts_rows: bool,
     pub block_bytes: u64,
     pub file_bytes: u64,
     /// The rows that a source takes from its memtable at once.
@@ -165,7 +163,7 @@ impl Merger {
     /// Adds a row with these edits to the open file, in parts if it is wide.
     fn add(&mut self, key: &[u8], folded: &Folded<'_>, edits: &mut Vec<u8>) {
         let size = edits.len() + EDIT_BYTES * folded.count_edits(self.keeps_deletions);
-        if self.cuts_rows && size as u64 >= WIDE_BLOCKS * self.block_bytes {
+        if size as u64 >= WIDE_BLOCKS * self.block_bytes {
             // The parts are another copy of the row, so this one frees its memory first.
             *edits = Vec::new();
             self.builder.add_parts(key, Parts::new(folded, self.keeps_deletions, self.block_bytes));

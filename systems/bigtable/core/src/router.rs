@@ -280,11 +280,6 @@ impl Router {
                 None => missing = Some(place),
             }
         } else if let Some(master) = self.usable_master(cx) {
-            if let Call::Request(Request::Administer { .. }) = task.call
-                && let Err(error) = cx.view.check_administration()
-            {
-                return finish(id, error.into(), cx);
-            }
             let question = Question::Master(task.call.clone());
             self.ask(id, &mut task, (master, question), Vec::new(), cx);
         }

@@ -63,8 +63,6 @@ pub struct Settings {
     /// A further cap on every batch and list, such as the dropped ranges of a tablet; at least 1.
     /// Only simulations set one, to reach the ends of those.
     pub max_batch: usize,
-    /// Whether the node passes for one of release 4, so that no server writes a later log format.
-    pub holds_upgrade: bool,
 }
 
 impl Settings {
@@ -100,7 +98,6 @@ impl Settings {
             merge_width: 4,
             window_bytes: 3 << 20,
             max_batch: usize::MAX,
-            holds_upgrade: false,
         }
     }
 }

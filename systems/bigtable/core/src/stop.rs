@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::descriptor::Session;
 use crate::message::Message;
 
-/// The time after which a node exits without a release. An earlier version sends none. The held
+/// The time after which a node exits without a release. The held
 /// requests must then still reach their next server within their 6 s.
 pub const RELEASE_TIMEOUT: Duration = Duration::from_millis(2500);
 

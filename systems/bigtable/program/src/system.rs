@@ -181,7 +181,6 @@ impl Replication for OverGfs {
     fn process(&self, place: &Place, own: &Member, config: &Config) -> Node {
         let (peers, clients) = (own.peers.concat(), own.clients.concat());
         let mut settings = self.0.settings.clone();
-        settings.holds_upgrade = config.holds_upgrade;
         if let Some(timing) = config.timing {
             settings.tick = timing.heartbeat_interval();
         }

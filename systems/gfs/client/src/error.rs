@@ -39,7 +39,7 @@ impl Error {
         self.exception() == Some("FileSealedException")
     }
 
-    /// Returns whether the node or its cluster lacks the operation, as an older release does.
+    /// Returns whether the node lacks the operation.
     pub fn is_unsupported(&self) -> bool {
         let Error::Refused { exception, message } = self else { return false };
         exception == "UnsupportedOperationException"

@@ -15,12 +15,8 @@ impl Client {
 
     /// Returns a writer whose records cost each replica one sync, and the master none. They are as
     /// durable as others, but a reader is sure to find them only after [`Client::seal`], or in a
-    /// snapshot. The file then takes only records. In a cluster without logs, this or the first
-    /// append [is unsupported](Error::is_unsupported).
+    /// snapshot. The file then takes only records.
     pub fn log_writer(&self, path: &str) -> Result<RecordWriter, Error> {
-        // An older node would refuse the first record in the middle of its body.
-        let probe = Request::new(Method::POST, path, "LOGAPPEND").with("noredirect", true);
-        self.call(&probe.repeatable())?;
         self.writer_for(path, "LOGAPPEND")
     }
 

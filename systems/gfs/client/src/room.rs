@@ -2,8 +2,8 @@
 
 use crate::{Client, Error};
 
-/// The header with which a request may use the reserve of full disks. An older node ignores it,
-/// but would refuse a parameter. With the value `true`, a superuser may add names, and fill half of
+/// The header with which a request may use the reserve of full disks.
+/// With the value `true`, a superuser may add names, and fill half of
 /// `--reserved-bytes`. Other users may do so below the directories of `--reserve-for`.
 pub const RESERVE_HEADER: &str = "synod-reserve";
 

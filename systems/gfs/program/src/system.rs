@@ -19,7 +19,7 @@ use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
 use tokio::net::TcpStream;
 
-use crate::cluster::{FORMAT_GATE, FileSystem, GREETING, Process, allocate_buffers};
+use crate::cluster::{FileSystem, GREETING, Process, allocate_buffers};
 use crate::flags::{Gfs, Tuning};
 use crate::{chaos, cli, console, webhdfs};
 
@@ -165,13 +165,10 @@ impl Replication for Tuning {
     }
 
     fn is_routine(question: &[u8]) -> bool {
-        question.starts_with(GREETING) || FORMAT_GATE.answer(question).is_some()
+        question.starts_with(GREETING)
     }
 
     async fn answer(question: &[u8], config: &Config, node: &Handle<Process>) -> Vec<u8> {
-        if let Some(format) = FORMAT_GATE.of_node(config).answer(question) {
-            return format;
-        }
         answer_with_workers::<Metadata, _>(question, config, node).await
     }
 }

@@ -80,7 +80,6 @@ fn ask(link: &Link, request: Request) -> Result<Answer, Failure> {
     match reply.map_err(|why| Failure::new(format!("GFS has not answered: {why}")))?.result {
         Ok(Outcome::Shared(answer)) => Ok(answer),
         Err(Error::UnknownClient) => Err(Failure::new("no client has this ID: list them again")),
-        Err(Error::Unsupported) => Err(Failure::new("upgrade all nodes of GFS first")),
         other => Err(Failure::new(format!("GFS has answered {other:?}"))),
     }
 }

@@ -1,8 +1,7 @@
 //! Sends requests to the nodes of GFS, in the steps that the core's router chooses.
 
 use std::io::{self, Read};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Mutex, Once};
+use std::sync::Mutex;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -17,17 +16,11 @@ use node::request_queue::lock;
 /// The bytes of a reply: 1,000 entries, each with three names and the target of a link.
 const MAX_REPLY: usize = 1000 * (5 << 10);
 
-/// The exception of a node that cannot decode a request.
-const MALFORMED: &str = "IllegalArgumentException";
-
 pub struct Link {
     client: Client,
     router: Mutex<Router>,
     /// The zero of the router's clock.
     started: Instant,
-    subtree_warning: Once,
-    /// Whether some node has done a subtree check. From then on, none is skipped.
-    has_checked_subtree: AtomicBool,
 }
 
 /// How often a request may ask each node.
@@ -47,23 +40,11 @@ pub fn client(gfs: &Client) -> Result<Client, String> {
 impl Link {
     pub fn new(client: Client) -> Link {
         let router = Mutex::new(Router::new(client.config().nodes.len(), Timing::default()));
-        Link {
-            client,
-            router,
-            started: Instant::now(),
-            subtree_warning: Once::new(),
-            has_checked_subtree: AtomicBool::new(false),
-        }
+        Link { client, router, started: Instant::now() }
     }
 
     /// Executes a request, and passes on its responses. It blocks.
     pub fn execute(&self, request: &Request, data: &[u8], mut respond: impl FnMut(Response)) {
-        let mut respond = |response: Response| {
-            if is_subtree_check(request) {
-                self.note_subtree_check(&response);
-            }
-            respond(response);
-        };
         if let Err(why) = self.follow_route(request, data, Rounds::Many, &mut respond) {
             tracing::warn!(event = "gfs", "GFS has not executed `{request}`: {why}");
             respond(Response::Failed);
@@ -87,15 +68,6 @@ impl Link {
         self.ask_once(&Request { scope, file: 0, operation }).map(drop)
     }
 
-    fn note_subtree_check(&self, response: &Response) {
-        if *response == unsupported() {
-            let text = "subtree_check has no effect until all members of GFS are upgraded";
-            self.subtree_warning.call_once(|| tracing::warn!(event = "gfs", "{text}"));
-        } else if let Response::Reply(..) = response {
-            self.has_checked_subtree.store(true, Relaxed);
-        }
-    }
-
     /// Takes the router's steps until a node answers. Otherwise it returns the last error.
     fn follow_route(
         &self,
@@ -106,11 +78,6 @@ impl Link {
     ) -> Result<(), Error> {
         let mut route = lock(&self.router).begin(request.file, self.started.elapsed());
         let mut result = Ok(());
-        let operation = &request.operation;
-        // Whether some node has refused the request as a node of an earlier release does.
-        let mut is_refused = false;
-        let mut has_failed = false;
-        let is_required = is_subtree_check(request) && self.has_checked_subtree.load(Relaxed);
         loop {
             let step = lock(&self.router).next(&mut route, self.started.elapsed());
             match step {
@@ -121,26 +88,7 @@ impl Link {
                         lock(&self.router).note_success(node);
                         return result;
                     }
-                    if result.as_ref().is_err_and(|it| it.exception() == Some(MALFORMED)) {
-                        // Only the home knows the unstable writes that this request waits for.
-                        if let Operation::Query(inodes::Read::AttributesOf(_)) = operation {
-                            respond(unsupported());
-                            return Ok(());
-                        }
-                        is_refused = true;
-                        continue;
-                    }
-                    has_failed = true;
                     lock(&self.router).note_failure(node, self.started.elapsed());
-                }
-                // A gateway can do without format 11, so it waits for no node that has failed.
-                Step::Pause(_)
-                    if !is_required
-                        && ((is_refused && operation.needs_format_11())
-                            || (!has_failed && operation.needs_format_9())) =>
-                {
-                    respond(unsupported());
-                    return Ok(());
                 }
                 Step::Pause(range) if rounds == Rounds::Many => {
                     let mut random = Random::new(getrandom::u64().unwrap_or_default());
@@ -165,6 +113,9 @@ impl Link {
         let mut body = self.client.call_node(node, &call, data)?;
         let broken = |why: io::Error| Error::Unknown(format!("{node}: {why}"));
         let mut reply = read_reply(&mut body).map_err(broken)?;
+        if reply.result == Err(inodes::Error::Unsupported) {
+            return Err(Error::Invalid(node::version::describe_old_peer(node)));
+        }
         if reply.result == Ok(Outcome::Accepted) {
             respond(Response::Reply(reply, Bytes::new()));
             reply = read_reply(&mut body).map_err(broken)?;
@@ -179,14 +130,6 @@ impl Link {
         respond(Response::Reply(reply, bytes.into()));
         Ok(())
     }
-}
-
-fn is_subtree_check(request: &Request) -> bool {
-    matches!(request.operation, Operation::Query(inodes::Read::MayReach(_)))
-}
-
-fn unsupported() -> Response {
-    Response::Reply(Reply::from(inodes::Error::Unsupported).into(), Bytes::new())
 }
 
 fn read_reply(body: &mut impl Read) -> io::Result<Box<Reply>> {

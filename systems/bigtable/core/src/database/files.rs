@@ -9,7 +9,6 @@ use bytes::Bytes;
 use super::refusal::Refusal;
 use super::request::{Error, ErrorKind, FileKind, FileRequest, Response};
 use super::script::{Halt, Script};
-use crate::format::{is_for_log, seal, unseal_record};
 use crate::job::{Done, Fault, Job};
 
 /// The folder of a database.
@@ -73,9 +72,12 @@ impl Files {
             }
             Job::Create(path) => return self.create(path, FileKind::Log, &Bytes::new(), script),
             Job::Append(path, record) => (path, FileRequest::Append(record.clone())),
-            Job::AppendToLog(path, record) => return self.append_to_log(path, record, script),
-            Job::SealAndRead(path) => return self.seal_and_read(path, script),
-            Job::Seal(path) => return self.seal(path, script),
+            Job::AppendToLog(path, record) => (path, FileRequest::AppendToLog(record.clone())),
+            Job::SealAndRead(path) => match script.ask_gfs(&self.whole(path), FileRequest::Seal)? {
+                Ok(_) => (path, FileRequest::ReadRecords),
+                Err(error) => return Ok(Err(error)),
+            },
+            Job::Seal(path) => (path, FileRequest::Seal),
             Job::Read { path, offset, length } => {
                 (path, FileRequest::Read { offset: *offset, length: *length })
             }
@@ -85,52 +87,6 @@ impl Files {
             other => unreachable!("`{other}` is a job for the lock service."),
         };
         script.ask_gfs(&self.whole(path), request)
-    }
-
-    /// Appends a record to a log. In a GFS without logs, the record gets an earlier version.
-    fn append_to_log(
-        &self,
-        path: &str,
-        record: &Bytes,
-        script: &mut Script<'_>,
-    ) -> Result<Result<Response, Error>, Halt> {
-        let path = self.whole(path);
-        let first = script.ask_gfs(&path, FileRequest::AppendToLog(record.clone()))?;
-        if !matches!(first, Err(Error { kind: ErrorKind::Unsupported, .. })) {
-            return Ok(first);
-        }
-        let (offset, content) = unseal_record(record).map_err(|_| Halt::unexpected())?;
-        let mut plain = Vec::new();
-        seal(offset, &content, &mut plain);
-        script.ask_gfs(&path, FileRequest::Append(plain.into()))
-    }
-
-    /// Seals a log. If GFS cannot, it checks that the log needs no seal.
-    fn seal(&self, path: &str, script: &mut Script<'_>) -> Result<Result<Response, Error>, Halt> {
-        let first = script.ask_gfs(&self.whole(path), FileRequest::Seal)?;
-        if !matches!(first, Err(Error { kind: ErrorKind::Unsupported, .. })) {
-            return Ok(first);
-        }
-        Ok(self.seal_and_read(path, script)?.map(|_| Response::Nothing))
-    }
-
-    /// Reads a log after its seal. A file needs no seal while it shows no record of the newest
-    /// version, because GFS shows the first of those before it acknowledges any.
-    fn seal_and_read(
-        &self,
-        path: &str,
-        script: &mut Script<'_>,
-    ) -> Result<Result<Response, Error>, Halt> {
-        let path = self.whole(path);
-        let refusal = match script.ask_gfs(&path, FileRequest::Seal)? {
-            Ok(_) => return script.ask_gfs(&path, FileRequest::ReadRecords),
-            Err(error) if error.kind == ErrorKind::Unsupported => error,
-            Err(error) => return Ok(Err(error)),
-        };
-        Ok(match script.ask_gfs(&path, FileRequest::ReadRecords)? {
-            Ok(Response::Records(all)) if all.iter().any(|it| is_for_log(it)) => Err(refusal),
-            result => result,
-        })
     }
 
     /// Creates a file and its folders, but never the folder of the database.

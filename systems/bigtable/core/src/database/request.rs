@@ -52,7 +52,6 @@ pub enum FileRequest {
     /// Deletes a file or an empty directory for good, if it exists.
     Delete,
     /// Appends a record that readers may find only after a seal. It returns [`Response::Logged`].
-    /// Like the next, it may fail with [`ErrorKind::Unsupported`].
     AppendToLog(Bytes),
     /// Makes a file refuse records, and its readers find all that were acknowledged.
     Seal,
@@ -179,8 +178,6 @@ pub enum ErrorKind {
     Refused,
     /// The service has not answered. The outcome is unknown.
     Unavailable,
-    /// GFS runs a release without logs.
-    Unsupported,
     /// The file takes no more records.
     Sealed,
 }

@@ -13,9 +13,6 @@ const REQUESTS_PER_FAILURE: u64 = 60;
 /// The same for copies of the root, which are rare.
 const COPIES_PER_FAILURE: u64 = 6;
 
-/// One in so many requests about logs reaches a node of a release without them.
-const REQUESTS_PER_OLD_NODE: u64 = 12;
-
 /// Executes a request.
 pub fn execute(
     gfs: &mut FileSystem,
@@ -23,10 +20,6 @@ pub fn execute(
     request: FileRequest,
     random: &mut Random,
 ) -> Result<Response, Error> {
-    let needs_logs = matches!(request, FileRequest::AppendToLog(_) | FileRequest::Seal);
-    if needs_logs && random.chance(1, REQUESTS_PER_OLD_NODE) {
-        return Err(Error::new(ErrorKind::Unsupported, "the operation is unknown"));
-    }
     let will_fail = match request {
         FileRequest::List | FileRequest::Status => false,
         FileRequest::Write(..) if path.contains("/roots/") => random.chance(1, COPIES_PER_FAILURE),

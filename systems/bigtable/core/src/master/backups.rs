@@ -141,9 +141,6 @@ impl Master {
         for name in Vec::from_iter(expired.map(|it| it.name.clone())) {
             self.delete_backup(&name, cx).expect("The backup exists.");
         }
-        if cx.view.check_administration().is_err() {
-            return;
-        }
         let mut orders = Vec::new();
         for (name, saved) in self.catalog.backups.iter().filter(|(_, it)| !it.is_complete()) {
             let flush = self.flushes.entry(name.clone()).or_insert_with(|| Flush {

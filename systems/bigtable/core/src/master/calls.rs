@@ -126,7 +126,6 @@ impl Master {
         cx: &mut Context<'_>,
     ) -> Result<Response, Error> {
         use Administration::*;
-        cx.view.check_administration()?;
         let done = |()| Response::Done;
         match operation {
             GetInstance => Ok(Response::Instances(vec![self.instance(&name)])),

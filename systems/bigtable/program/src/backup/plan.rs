@@ -91,15 +91,15 @@ pub async fn stage(
     Ok(())
 }
 
-/// Refuses servers of an earlier release. The staging table does not exist yet, so nothing changes.
+/// Refuses a server without renames. The staging table does not exist yet, so nothing changes.
 async fn check_can_rename(client: &Client, staging: &Name, table: &Name) -> Result<(), Error> {
     let renames = vec![(staging.clone(), table.clone())];
     // A late copy of this request cannot replace the table either.
     match execute(client, Administration::RenameTables { renames, may_replace: false }.on("")).await
     {
         Err(error) if error.code == Code::Unimplemented => Err(Error::invalid(format!(
-            "a server of an earlier release cannot replace {table} safely. Upgrade all servers, \
-             give another name with --rename, or delete the table first"
+            "this server cannot replace {table} safely. Give another name with --rename, or delete \
+             the table first"
         ))),
         Err(error) if error.code != Code::NotFound => Err(error),
         _ => Ok(()),

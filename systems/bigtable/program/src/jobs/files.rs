@@ -27,8 +27,6 @@ pub struct Files {
     merging: Client,
     record_writers: Writers,
     log_writers: Writers,
-    /// The last file for which GFS did not support logs. It is asked again for the next file.
-    without_logs: Mutex<String>,
 }
 
 /// Idle writers with their paths, the latest first.
@@ -43,24 +41,15 @@ impl Files {
             merging: patient,
             record_writers: Writers::default(),
             log_writers: Writers::default(),
-            without_logs: Mutex::default(),
         }
     }
 
     pub fn run(&self, path: String, request: FileRequest) -> Result<Response, database::Error> {
-        let needs_logs = matches!(request, FileRequest::AppendToLog(_));
-        if needs_logs && *lock(&self.without_logs) == path {
-            return Err(database::Error::new(ErrorKind::Unsupported, "GFS has no logs"));
-        }
         self.attempt(&path, request).map_err(|error| {
-            if needs_logs && error.is_unsupported() {
-                *lock(&self.without_logs) = path;
-            }
             let kind = match error {
                 Error::Unavailable(_) | Error::Unknown(_) => ErrorKind::Unavailable,
                 _ if error.is_not_found() => ErrorKind::NotFound,
                 _ if error.is_already_present() => ErrorKind::AlreadyExists,
-                _ if error.is_unsupported() => ErrorKind::Unsupported,
                 _ if error.is_sealed() => ErrorKind::Sealed,
                 _ => ErrorKind::Refused,
             };

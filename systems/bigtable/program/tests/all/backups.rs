@@ -148,7 +148,7 @@ fn a_restore_that_fails_leaves_the_table_that_it_should_replace() {
     assert!(
         run(&["restore", SAMPLE, "--replace", "--endpoints", &full]).unwrap_err().contains("full")
     );
-    // This store cannot rename, like an earlier release.
+    // This store cannot rename.
     let refusal = run(&["restore", SAMPLE, "--replace", "--endpoints", &address]).unwrap_err();
     assert!(refusal.contains("--rename"), "{refusal}");
     let found = caller.execute(Request::GetTable { table: SAMPLE_TABLE.into() });

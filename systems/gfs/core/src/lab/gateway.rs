@@ -107,7 +107,7 @@ impl Gateway {
             Action::Change { change: Change::WriteOnce(_) | Change::WriteWithin(_), .. }
                 if !state.table.is_upgraded() =>
             {
-                self.respond(request, Answer::Refused("the cluster is not upgraded".into()))
+                self.respond(request, Answer::Refused("the cluster has an earlier format".into()))
             }
             Action::Change { file, change: Change::WriteWithin(_), .. }
                 if !state.table.has_format_11() =>

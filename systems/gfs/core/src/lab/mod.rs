@@ -18,7 +18,7 @@
 //!
 //! - a takeover of a whole cluster, apart from its effect on the master's state;
 //! - default ACLs, differences between snapshots, and the limits on sizes of requests;
-//! - nodes and file formats of older releases;
+//! - the file formats of earlier releases;
 //! - nodes with several disks, and jobs that share a sync of the journal, which only tests of the
 //!   core and of real processes cover;
 //! - what clients see after data loss on several disks, and the final state with a node that never

@@ -5,7 +5,7 @@
 //!
 //! A node probes a peer that has been silent since a message to it. If the peer stays silent but
 //! answers a probe through the leader, both use that *detour* until a direct probe is answered. A
-//! dead peer and an earlier release answer neither, so they get no relayed bytes.
+//! dead peer answers neither, so it gets no relayed bytes.
 //!
 //! Safety needs none of this, because any message may be lost, late or out of order.
 

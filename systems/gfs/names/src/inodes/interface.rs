@@ -230,44 +230,6 @@ impl Operation {
             _ => Access::Whole,
         }
     }
-
-    /// Returns whether a node can decode it only from format 9 on.
-    pub fn needs_format_9(&self) -> bool {
-        matches!(
-            self,
-            Operation::Query(Read::Acl)
-                | Operation::Change(_, Change::Share(_) | Change::SetAcl { .. })
-        )
-    }
-
-    /// Returns whether a node can decode it only from format 11 on. A gateway can do without it.
-    pub fn needs_format_11(&self) -> bool {
-        match self {
-            Operation::Query(read) => matches!(
-                read,
-                Read::AttributesOf(_)
-                    | Read::MayReach(_)
-                    | Read::Xattr(_)
-                    | Read::XattrNames
-                    | Read::Seek { .. }
-                    | Read::MayDefer(..)
-                    | Read::MayAccess(..)
-                    | Read::MayLock(..)
-                    | Read::Unstored(_)
-            ),
-            Operation::Change(_, Change::Share(request)) => request.needs_format_11(),
-            Operation::Change(_, change) => matches!(
-                change,
-                Change::Create(_, Creation::Masked(..), _)
-                    | Change::SetXattr { .. }
-                    | Change::RemoveXattr(_)
-                    | Change::Lengthen(_)
-                    | Change::Punch(_)
-                    | Change::Zero(..)
-            ),
-            Operation::Read(..) | Operation::Write(..) => false,
-        }
-    }
 }
 
 impl Creation {

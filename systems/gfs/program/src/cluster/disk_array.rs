@@ -71,7 +71,7 @@ impl Disks {
         let array = Arc::new(Mutex::new(DiskArray::new(takes_replicas, reserve)));
         let all = [&config.data].into_iter().chain(directories);
         let files = Vec::from_iter(all.map(|it| sync_times.add(replica_files(it, config))));
-        let journals = Vec::from_iter(files.iter().map(|it| SharedJournal::start(it, config)));
+        let journals = Vec::from_iter(files.iter().map(SharedJournal::start));
         let start = |(files, journal)| {
             let array = array.clone();
             Disk::start(node, files, journal, move |id, result| lock(&array).finish(id, result))

@@ -15,15 +15,6 @@ use tokio::time::sleep;
 use super::hints::{FileState, Hints};
 use super::{Failure, FileSystem, lock, unexpected};
 
-/// The time for which requests wait for a format that a new cluster has after a second.
-const UPGRADE_TIME: Duration = Duration::from_secs(5);
-
-/// The time for which a node does not ask again for a format that gateways can do without.
-const FORMAT_CACHE_TIME: Duration = Duration::from_secs(1);
-
-/// The format of a cluster before its first upgrade.
-const NEW_CLUSTER: u64 = 0;
-
 /// The time for which writes wait for room. A purge of deleted files frees it within seconds, and
 /// a gateway waits for 15.
 const PURGE_TIME: Duration = Duration::from_secs(8);
@@ -31,7 +22,7 @@ const PURGE_TIME: Duration = Duration::from_secs(8);
 /// The time without a write that lacks room, after which a shortage has ended.
 const SHORTAGE_END: Duration = Duration::from_secs(2);
 
-/// The pause of a request that waits for either.
+/// The pause of a request that waits for room.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The requests that have a turn, the means to wake those that wait, and what else they wait for.
@@ -41,12 +32,6 @@ pub struct Queues {
     last: u64,
     waiting: HashMap<u64, oneshot::Sender<()>>,
     hints: Hints,
-    /// The last format that the cluster was seen to have.
-    format: u64,
-    /// The moment at which it was last seen to lack format 11.
-    lacked_format_11: Option<Instant>,
-    /// The moment at which a request has first missed its format.
-    awaited_since: Option<Instant>,
     /// The first and the last moment at which a write has lacked room.
     shortage: Option<Range<Instant>>,
 }
@@ -97,48 +82,6 @@ impl FileSystem {
             _ = start.await;
         }
         turn
-    }
-
-    /// Returns whether all members can decode the requests of format 11. A gateway can do without
-    /// them, so only a new cluster makes it wait.
-    pub async fn has_format_11(&self) -> Result<bool, Failure> {
-        {
-            let Queues { format, lacked_format_11, .. } = *lock(&self.0.queues);
-            if format >= 11 || lacked_format_11.is_some_and(|it| it.elapsed() < FORMAT_CACHE_TIME) {
-                return Ok(format >= 11);
-            }
-        }
-        let has_it = self.wait_for_format(NEW_CLUSTER + 1).await? >= 11;
-        if !has_it {
-            lock(&self.0.queues).lacked_format_11 = Some(Instant::now());
-        }
-        Ok(has_it)
-    }
-
-    /// Returns whether all members can decode the requests about clients, locks and ACLs.
-    pub async fn has_format_9(&self) -> Result<bool, Failure> {
-        let known = lock(&self.0.queues).format;
-        Ok(known >= 9 || self.wait_for_format(9).await? >= 9)
-    }
-
-    /// Returns the format of the cluster, once it is at least `awaited` or requests have waited
-    /// long enough.
-    async fn wait_for_format(&self, awaited: u64) -> Result<u64, Failure> {
-        loop {
-            let format = self.format().await?;
-            {
-                let known = &mut lock(&self.0.queues).format;
-                *known = format.max(*known);
-            }
-            if format >= awaited {
-                return Ok(format);
-            }
-            let since = *lock(&self.0.queues).awaited_since.get_or_insert_with(Instant::now);
-            if since.elapsed() > UPGRADE_TIME {
-                return Ok(format);
-            }
-            sleep(PAUSE).await;
-        }
     }
 
     /// Changes a file.

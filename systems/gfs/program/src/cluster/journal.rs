@@ -34,8 +34,6 @@ static ALL: Mutex<Vec<Arc<SharedJournal>>> = Mutex::new(Vec::new());
 
 pub struct SharedJournal {
     limits: JournalLimits,
-    /// Whether it is closed after its replay, because release 4 cannot replay it.
-    only_replays: bool,
     /// The journal's generation, for the reads that do not wait for it.
     generation: AtomicU64,
     state: Mutex<State>,
@@ -81,21 +79,15 @@ impl Owned {
 }
 
 impl SharedJournal {
-    pub fn start(files: &DiskFiles, config: &Config) -> Arc<SharedJournal> {
+    pub fn start(files: &DiskFiles) -> Arc<SharedJournal> {
         let limits = JournalLimits::default();
         let journal = Journal::new(limits, RandomState::new().hash_one(files.root()));
         let generation = AtomicU64::new(journal.generation());
         let files = OpenFiles::new(files.clone());
         let free = Some(Box::new(Owned { journal, files, has_warned: false }));
         let state = Mutex::new(State { free, ..State::default() });
-        let only_replays = config.holds_upgrade;
-        let shared = Arc::new(SharedJournal {
-            limits,
-            only_replays,
-            generation,
-            state,
-            returned: Condvar::new(),
-        });
+        let shared =
+            Arc::new(SharedJournal { limits, generation, state, returned: Condvar::new() });
         lock(&ALL).push(shared.clone());
         let own = shared.clone();
         thread::spawn(move || {
@@ -142,10 +134,6 @@ impl SharedJournal {
             let (tickets, jobs): (Vec<_>, _) = mem::take(&mut state.waiting).into_iter().unzip();
             drop(state);
             let results = owned.journal.run(jobs, &mut owned.files, FORMAT);
-            // The first listing opens the journal, so no job has used it yet.
-            if self.only_replays && results.iter().any(|it| matches!(it, Ok(Done::Listed(_)))) {
-                owned.close();
-            }
             state = self.give_back(owned);
             state.results.extend(tickets.into_iter().zip(results));
         }

@@ -20,7 +20,7 @@ mod writer;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 
@@ -53,7 +53,6 @@ use links::Links;
 pub use reader::Reader;
 use sync_times::SyncTimes;
 pub use uncached::allocate_buffers;
-pub use upgrade::FORMAT_GATE;
 pub use writer::Writer;
 
 /// The bytes of all writes in flight at one node. Four nodes then fill a chunkserver's buffer.
@@ -97,6 +96,8 @@ struct Shared {
     writes: Arc<Semaphore>,
     reads: Arc<Semaphore>,
     queues: Mutex<inodes::Queues>,
+    /// Whether this node has seen that the cluster has the current format.
+    has_format: AtomicBool,
 }
 
 impl FileSystem {
@@ -114,7 +115,7 @@ impl FileSystem {
             let files = sync_times.add(replica_files(&config.data, config));
             let health = node.status().health().clone();
             let recent = Arc::<Mutex<RecentError>>::default();
-            let journal = SharedJournal::start(&files, config);
+            let journal = SharedJournal::start(&files);
             let disk = Disk::start(&node, &files, &journal, move |_, result| {
                 let mut recent = lock(&recent);
                 health.set("disk", recent.note(result, Instant::now()));
@@ -144,8 +145,19 @@ impl FileSystem {
         let config = config.clone();
         let last_ticket = AtomicU64::new(0);
         let queues = Mutex::default();
-        let shared =
-            Shared { node, config, links, array, tasks, last_ticket, writes, reads, queues };
+        let has_format = AtomicBool::new(false);
+        let shared = Shared {
+            node,
+            config,
+            links,
+            array,
+            tasks,
+            last_ticket,
+            writes,
+            reads,
+            queues,
+            has_format,
+        };
         FileSystem(Arc::new(shared), Reserve::Forbidden)
     }
 

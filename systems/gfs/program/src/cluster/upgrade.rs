@@ -1,23 +1,28 @@
-//! Moves a cluster to the newest format once all members read it.
+//! Raises the format of a cluster that is new, or that an earlier release has written.
 
-use commands::system::FormatGate;
+use std::sync::atomic::Ordering::Relaxed;
+
+use commands::system::raise_format;
 use gfs::metadata::{Applied, Command, FORMAT, Query};
 
 use super::{Failure, FileSystem, unexpected};
 
-pub const FORMAT_GATE: FormatGate = FormatGate::new(FORMAT).with_previous(10);
-
 impl FileSystem {
-    /// Returns once the cluster has the format of this node's gate. Workers apply no commands, so
-    /// only the members with a seat must read it.
+    /// Returns once the cluster has the current format.
     pub async fn upgrade(self) {
-        let gate = FORMAT_GATE.of_node(&self.0.config);
-        let command =
-            if gate.target() < FORMAT { Command::UpgradeTo10 } else { Command::UpgradeTo11 };
-        let is_raised = || async { Ok::<_, Failure>(self.format().await? >= gate.target()) };
-        let raise = || async { self.command(command.clone()).await.map(drop) };
-        let attempt = || gate.attempt(&self.0.node, &self.0.config, is_raised(), raise());
-        gate.repeat(&self.0.node, attempt).await;
+        raise_format(&self.0.node, FORMAT, || self.require_format()).await;
+    }
+
+    /// Makes sure that the cluster has the current format.
+    pub async fn require_format(&self) -> Result<(), Failure> {
+        if self.0.has_format.load(Relaxed) {
+            return Ok(());
+        }
+        if self.format().await? < FORMAT {
+            self.command(Command::UpgradeTo11).await?;
+        }
+        self.0.has_format.store(true, Relaxed);
+        Ok(())
     }
 
     pub(super) async fn format(&self) -> Result<u64, Failure> {

@@ -36,9 +36,7 @@ impl FileSystem {
         &self,
         create: gfs_names::Command,
     ) -> Result<(gfs_names::Reply, Option<Writer>), Failure> {
-        if !self.has_format_11().await? {
-            return Ok((self.change(create).await?, None));
-        }
+        self.require_format().await?;
         let idle = IDLE.as_millis() as u64;
         match self.command(Command::CreateAndOpen { create: Box::new(create), idle }).await? {
             Applied::CreatedAndOpened { file, stream, length } => {

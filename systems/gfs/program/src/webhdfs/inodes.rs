@@ -38,11 +38,7 @@ pub async fn execute(
 ) -> Result<Response> {
     // The request names its user, and passes through no directory.
     call.caller.check_superuser("inodes")?;
-    if (operation.needs_format_11() && !call.files.has_format_11().await?)
-        || (operation.needs_format_9() && !call.files.has_format_9().await?)
-    {
-        return Ok(response::whole(BYTES, encode(Refusal::Unsupported.into())));
-    }
+    call.files.require_format().await?;
     let count = if let Operation::Write(.., count) = operation { count as usize } else { 0 };
     let data = receive(call, &mut body, count).await?;
     let turn = call.files.take_turn(file, &operation).await;

@@ -69,7 +69,7 @@ pub async fn execute(call: &Call, transfer: Transfer, mut body: Incoming) -> Res
         Transfer::AppendToLog(id) => {
             let status = open_to_append(call, id).await?;
             let record = read_record(call, &status, &mut body).await?;
-            require_logs(call).await?;
+            call.files.require_format().await?;
             let offset = call.files.append_to_log(status.file, record).await?;
             Ok(response::json(&json!({ "long": offset })))
         }
@@ -82,18 +82,9 @@ pub async fn execute(call: &Call, transfer: Transfer, mut body: Incoming) -> Res
 /// Seals a file. The response has no length, because the caller's next query shows the final one.
 pub async fn seal(call: &Call) -> Result<Response> {
     let file = call.status(Read::OpenToWrite).await?.file;
-    require_logs(call).await?;
+    call.files.require_format().await?;
     call.files.seal(file).await?;
     Ok(response::empty())
-}
-
-async fn require_logs(call: &Call) -> Result<()> {
-    if call.files.has_format_11().await? {
-        return Ok(());
-    }
-    Err(Error::unsupported(
-        "Some nodes run a release without logs. Upgrade all nodes first, without --hold-upgrade.",
-    ))
 }
 
 /// Returns the status of the file at the path, unless the client expects another file there.

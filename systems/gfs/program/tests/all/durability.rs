@@ -252,32 +252,3 @@ fn a_cluster_that_is_founded_over_old_replicas_neither_serves_nor_deletes_them()
     let left = wait_for("the deletion", || Some(count()).filter(|left| *left < old + 2));
     assert_eq!(left, old + 1);
 }
-
-#[test]
-fn a_held_node_uses_no_journal_and_one_such_node_keeps_the_format() {
-    let mut cluster = start(2, &["--trust-user-name", "--hold-upgrade"]);
-    let has_journal = |cluster: &Cluster, node| {
-        let entries = fs::read_dir(cluster.node_data(node)).unwrap();
-        entries.map(Result::unwrap).any(|entry| entry.path().join("journal").exists())
-    };
-    let finalize = |cluster: &mut Cluster, node| {
-        cluster.kill(node);
-        let mut arguments = cluster.serve_arguments(node);
-        arguments.retain(|it| it != "--hold-upgrade");
-        Running::spawn(PROGRAM, &arguments)
-    };
-    let client = connect(&cluster.endpoint(0));
-    client.write("/log", b"", CreateOptions::default()).unwrap();
-    client.write("/file", b"small", CreateOptions::default()).unwrap();
-    replicas(&client, "/file", 2);
-    assert!(!has_journal(&cluster, 0) && !has_journal(&cluster, 1));
-
-    let _first = finalize(&mut cluster, 0);
-    wait_for("a journal", || has_journal(&cluster, 0).then_some(()));
-    wait_for("a write", || client.write_at("/file", 0, b"S").ok());
-    assert!(client.seal("/log").is_err_and(|error| error.is_unsupported()));
-
-    let _second = finalize(&mut cluster, 1);
-    wait_for("format 11", || client.seal("/log").ok());
-    assert_eq!(client.read("/file").unwrap(), b"Small");
-}

@@ -57,7 +57,6 @@ impl Gateway {
         let Response::Reply(reply, _) = response else {
             return self.advance(refresh.task, Response::Failed);
         };
-        // A GFS that is not upgraded yet refuses the request.
         if let Ok(Outcome::Attributes(all)) = reply.result {
             let operation = &refresh.task.plan.request.operation;
             if all.is_empty() && matches!(operation, Operation::Query(Read::Lookup(_))) {

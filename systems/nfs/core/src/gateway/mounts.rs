@@ -56,7 +56,7 @@ impl Gateway {
 
     /// Continues a MOUNT with the response to one of its requests.
     pub(super) fn advance_mount(&mut self, mount: Mount, response: Response) {
-        // A client can mount without the note, which a GFS that is full or not upgraded refuses.
+        // A client can mount without the note, which a full GFS refuses.
         if let Some(result) = mount.result {
             return self.answer(mount.number, result);
         }

@@ -81,8 +81,6 @@ impl Gateway {
             }
             // The handle is stale, but a file that is created later may get it.
             Ok(_) => self.admit(task),
-            // A GFS that is not upgraded yet cannot check. The driver warns of that.
-            Err(Error::Unsupported) => self.admit(task),
             Err(_) => self.finish(task, *reply, Bytes::new()),
         }
     }

@@ -40,8 +40,6 @@ pub struct Loopback {
     pub callbacks: VecDeque<Callback>,
     /// The number of requests that GFS has needed its log for.
     pub commands: usize,
-    /// Whether GFS refuses the requests of format 11.
-    pub is_before_format_11: bool,
     /// The last number in the first slot of each session, by its secret and its client.
     sequences: BTreeMap<[u64; 2], u32>,
 }
@@ -64,7 +62,6 @@ impl Loopback {
             answers,
             callbacks: VecDeque::new(),
             commands: 0,
-            is_before_format_11: false,
             sequences: BTreeMap::new(),
         }
     }
@@ -147,12 +144,7 @@ impl Loopback {
                 inodes::Operation::Query(_) | inodes::Operation::Read(..)
             );
             self.commands += usize::from(!is_read);
-            let (reply, bytes) = if self.is_before_format_11 && request.operation.needs_format_11()
-            {
-                (Reply::from(Error::Unsupported), Bytes::new())
-            } else {
-                self.volume.execute(&request, &data)
-            };
+            let (reply, bytes) = self.volume.execute(&request, &data);
             self.respond(ticket, Response::Reply(reply.into(), bytes));
         }
     }

@@ -104,8 +104,6 @@ struct Running {
     failure: Option<Failure>,
     attempt: Attempt,
     resizing: Option<Resizing>,
-    /// Whether GFS has refused a request of format 11, so that it makes the earlier ones.
-    is_before_format_11: bool,
     extras: Extras,
     /// Its result, while a second request completes it.
     result: Encoded,
@@ -414,7 +412,6 @@ impl Running {
             failure: None,
             attempt: Attempt::None,
             resizing: None,
-            is_before_format_11: false,
             extras,
             result,
             unzeroed: Vec::new(),

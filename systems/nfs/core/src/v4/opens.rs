@@ -98,9 +98,7 @@ impl Compound {
         cx: &mut Context<'_>,
     ) -> Stepped {
         self.running.attempt = Attempt::Failed(None);
-        if results.error != Some(Error::Unsupported)
-            && let Outcome::Found(file) = *outcome(results)?
-        {
+        if let Outcome::Found(file) = *outcome(results)? {
             self.running.attempt = Attempt::Failed(Some(file));
             let slot = self.slot.as_ref().expect("`decode` admits an OPEN only in a session.");
             let (permit, capacity) = ((self.client_id(), serial), cx.settings.max_entries);

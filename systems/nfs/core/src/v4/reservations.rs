@@ -2,7 +2,7 @@
 //! only for an open.
 //!
 //! - A query settles the usual cases. The commands below are for a conflict, whose client may have
-//!   expired, and for a GFS before format 11.
+//!   expired.
 //! - Without an open, the gateway first opens and closes the file. Clients rarely work that way.
 //! - With a stateid, its open must allow the access. The gateway remembers the stateids that it has
 //!   issued or checked, until it renews the lease, or a gap in a slot's sequence shows that the

@@ -2,9 +2,6 @@
 //!
 //! Every SEQUENCE renews a lease. A gateway passes one renewal in each interval on to GFS, which
 //! adds that interval to the lease. So a client keeps its state for a whole lease after each call.
-//!
-//! A GFS before format 11 knows no principals and no secrets. An operation that it refuses begins
-//! again with the request that lacks them.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -54,9 +51,6 @@ impl Compound {
         let lease = cx.settings.lease.as_millis().try_into().unwrap_or(u32::MAX);
         let is_update = it.flags & UPDATES_CLIENT != 0;
         let (boot, uid) = (it.boot, self.uid());
-        if self.running.is_before_format_11 {
-            return self.share(Request::Identify { host, boot, lease, is_update }, cx);
-        }
         self.share(Request::IdentifyAs { host, boot, lease, is_update, uid }, cx)
     }
 
@@ -76,9 +70,6 @@ impl Compound {
             response_bytes: response_bytes.min(MAX_LIMITS.response_bytes),
         };
         let session = sharing::SessionId { client: it.client, number: it.sequence };
-        if self.running.is_before_format_11 {
-            return self.share(Request::CreateSession(session, limits), cx);
-        }
         let mark = if self.back_channel(it).is_some() { BACK_CHANNEL_BIT } else { 0 };
         let secret = secret(session, cx) & !BACK_CHANNEL_BIT | mark;
         let (uid, gateway) = (self.uid(), cx.gateway);
@@ -109,9 +100,6 @@ impl Compound {
         if !is_last && self.slot.as_ref().is_some_and(|slot| slot.key == key) {
             return Err(Status::NotOnlyOperation);
         }
-        if self.running.is_before_format_11 {
-            return self.share(Request::DestroySession(key.plain_id()), cx);
-        }
         self.share(Request::EndSession(key), cx)
     }
 
@@ -136,9 +124,6 @@ impl Compound {
         results: &Results<'_>,
         cx: &mut Context<'_>,
     ) -> Stepped {
-        if results.error == Some(Error::Unsupported) {
-            return self.retry_before_format_11(operation, cx);
-        }
         let Outcome::Shared(answer) = outcome(results)? else { return Err(Status::ServerFault) };
         match (operation, answer) {
             (Operation::ExchangeId(_), &Answer::Client { next, is_confirmed, volume }) => {
@@ -155,10 +140,6 @@ impl Compound {
                     implementation: Vec::new(),
                 })
             }
-            (Operation::CreateSession(it), &Answer::Session(limits, _)) => {
-                let session = sharing::SessionId { client: it.client, number: it.sequence };
-                done(&created(it, session.plain_key().secret, limits))
-            }
             (Operation::CreateSession(it), Answer::Resumed(resumed)) => {
                 let created = created(it, resumed.secret, resumed.limits);
                 if let Some(channel) = self.back_channel(it) {
@@ -171,20 +152,6 @@ impl Compound {
                 cx.sessions.forget((*session).into());
                 cx.callbacks.forget(*session, cx.now);
                 done(&())
-            }
-            (Operation::Sequence(it), &Answer::Session(limits, lease)) => {
-                let (session, secret) =
-                    (SessionKey::from(it.session).plain_id(), it.session.secret());
-                let resumed = Resumed {
-                    session,
-                    secret,
-                    limits,
-                    lease,
-                    is_exclusive: false,
-                    must_reclaim: false,
-                };
-                cx.sessions.note(resumed, self.arrived, cx.settings.max_entries);
-                self.take_slot(it, cx)
             }
             (Operation::Sequence(it), &Answer::Resumed(resumed)) => {
                 cx.sessions.note(resumed, self.arrived, cx.settings.max_entries);
@@ -207,25 +174,7 @@ impl Compound {
         done(&Binding { session: it.session, channels, uses_rdma: false })
     }
 
-    /// Begins an operation again for an earlier GFS, or makes the client try an earlier version.
-    fn retry_before_format_11(&mut self, operation: &Operation, cx: &mut Context<'_>) -> Stepped {
-        let is_before_format_9 = self.running.is_before_format_11;
-        self.running.is_before_format_11 = true;
-        let is_first = self.running.opcode == Opcode::ExchangeId;
-        let missing = match (is_first, is_before_format_9) {
-            (true, true) => "version 4 and locks are",
-            (true, false) if self.is_version_4_2() => "version 4.2 is",
-            (false, true) => return Err(Status::Delay),
-            (_, false) => return self.begin(operation, cx),
-        };
-        cx.effects.push(Effect::Warn(format!("{missing} off until all nodes of GFS are upgraded")));
-        Err(Status::MinorVersionMismatch)
-    }
-
     fn renew(&self, key: SessionKey, cx: &mut Context<'_>) -> Stepped {
-        if self.running.is_before_format_11 {
-            return self.share(Request::Renew(key.plain_id()), cx);
-        }
         self.share(Request::Resume(key, cx.gateway), cx)
     }
 

@@ -72,12 +72,6 @@ impl Compound {
         if let Some(resizing) = self.running.resizing {
             return self.conclude_resizing(resizing, results, cx);
         }
-        if results.error == Some(Error::Unsupported) && !self.running.is_before_format_11 {
-            // The request keeps its id, because a retry may come after the upgrade.
-            self.running.replies -= 1;
-            self.running.is_before_format_11 = true;
-            return self.open(it, cx);
-        }
         let Outcome::Shared(Answer::Opened { file, is_new, state }) = *outcome(results)? else {
             return Err(Status::ServerFault);
         };
@@ -108,10 +102,7 @@ impl Compound {
         it: &OpenArguments,
         cx: &Context<'_>,
     ) -> Result<Option<(Creation, NewAttributes)>, Status> {
-        let exclusive = |verifier| match self.running.is_before_format_11 {
-            true => Creation::NewFile,
-            false => Creation::ExclusiveFile(u64::from_be_bytes(verifier)),
-        };
+        let exclusive = |verifier| Creation::ExclusiveFile(u64::from_be_bytes(verifier));
         let (creation, new) = match it.creation.as_deref() {
             None => return Ok(None),
             Some(How::Unchecked(given)) => (Creation::AnyFile, self.initial_attributes(given, cx)?),

@@ -110,14 +110,3 @@ fn an_exclusive_open_with_the_same_verifier_finds_its_file() {
         assert_eq!(create(other, 1), Err(Status::Exists));
     }
 }
-
-#[test]
-fn an_exclusive_open_is_exclusive_before_format_11() {
-    let mut it = Loopback::new(Settings::default());
-    let session = it.create_session("host", 1).unwrap();
-    run::<()>(&mut it, session, &[Putrootfh]).unwrap();
-    it.is_before_format_11 = true;
-    let call = [Putrootfh, open("a", [2, 0], Some(How::ExclusivePlain([1; 8])))];
-    assert_eq!(run::<Opened>(&mut it, session, &call).err(), None);
-    assert_eq!(run::<Opened>(&mut it, session, &call).err(), Some(Status::Exists));
-}

@@ -107,25 +107,6 @@ fn a_gap_in_a_sequence_is_refused_unless_the_client_has_been_at_another_gateway(
 }
 
 #[test]
-fn a_session_of_version_4_1_begins_before_format_11_and_outlives_the_upgrade() {
-    let mut it = Loopback::new(Settings::default());
-    it.is_before_format_11 = true;
-    assert_eq!(it.create_session("host", 1), Err(Status::MinorVersionMismatch));
-    let mut exchange = compound(&[exchange_id("host", 1)]).to_vec();
-    exchange[7] = 1;
-    it.begin_compound(exchange.into());
-    let id: ExchangedId = nfs::lab::compound::Replies::new(it.wait().unwrap()).take().unwrap();
-    let created: CreatedSession = it.compound(&[create_session(id.client, 1)]).take().unwrap();
-    let create = [Putrootfh, open("a", [3, 0], unchecked(0o666))];
-    assert_eq!(call(&mut it, sequence(created.session, 1), &create).0, Status::Ok);
-    assert_eq!(call(&mut it, sequence(created.session, 2), &write("x")).0, Status::Ok);
-    it.is_before_format_11 = false;
-    it.gateway = Gateway::new(Settings::default().into(), 1, None);
-    assert_eq!(call(&mut it, sequence(created.session, 3), &write("y")).0, Status::Ok);
-    assert_eq!(it.compound(&[DestroySession(created.session)]).status, Status::Ok);
-}
-
-#[test]
 fn a_retry_does_not_run_beside_its_call_but_after_its_failure() {
     let (mut it, session) = with_session();
     call(&mut it, sequence(session, 1), &[Putrootfh]);

@@ -177,10 +177,10 @@ fn a_lookup_whose_file_is_removed_between_its_requests_shows_no_old_length() {
 }
 
 #[test]
-fn a_gateway_does_without_the_requests_of_format_11_and_mounts_without_their_responses() {
+fn a_mount_needs_no_note_in_gfs_and_a_lookup_needs_its_checks() {
     let unsupported = Response::Reply(Box::new(Error::Unsupported.into()), bytes::Bytes::new());
     for (option, response, expected) in [
-        ("subtree_check", unsupported, [Status::Ok; 2]),
+        ("subtree_check", unsupported, [Status::Ok, Status::NotSupported]),
         ("subtree_check", Response::Failed, [Status::Ok, Status::TryLater]),
         ("no_subtree_check", Response::Failed, [Status::Ok, Status::TryLater]),
     ] {
@@ -190,7 +190,10 @@ fn a_gateway_does_without_the_requests_of_format_11_and_mounts_without_their_res
         it.begin(MOUNT_PROGRAM, MOUNTPROC3_MNT, b"\0\0\0\x01/\0\0\0"[..].into());
         it.begin(NFS_PROGRAM, NFSPROC3_LOOKUP, encode(&place(&root, "f")));
         while let Some((ticket, request, data)) = it.requests.pop_front() {
-            if request.operation.needs_format_11() {
+            use gfs_names::inodes::{Change, Operation, Read};
+            if let Operation::Query(Read::MayReach(_) | Read::AttributesOf(_))
+            | Operation::Change(_, Change::Share(_)) = request.operation
+            {
                 it.respond(ticket, response.clone());
             } else {
                 let (reply, bytes) = it.volume.execute(&request, &data);

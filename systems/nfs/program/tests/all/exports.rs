@@ -139,9 +139,8 @@ fn a_faulty_file_keeps_only_its_own_exports() {
     }
 }
 
-/// Starts a node that refuses every request, as one of an earlier release refuses a new one. It
-/// announces each refusal.
-fn start_old_node(refusals: Sender<()>) -> SocketAddr {
+/// Starts a node that refuses every request. It announces each refusal.
+fn start_refusing_node(refusals: Sender<()>) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let body = r#"{"RemoteException":{"exception":"IllegalArgumentException"}}"#;
@@ -159,7 +158,7 @@ fn start_old_node(refusals: Sender<()>) -> SocketAddr {
 }
 
 #[test]
-fn subtree_check_holds_although_one_node_is_of_an_earlier_release() {
+fn subtree_check_holds_although_one_node_refuses_it() {
     let (mut gfs, exports) = (start_gfs(), tempfile::NamedTempFile::new().unwrap());
     let lenient = start_gateways(&gfs.endpoint(0), 1);
     let mut root = Client::new(&lenient.endpoint(0));
@@ -171,7 +170,7 @@ fn subtree_check_holds_although_one_node_is_of_an_earlier_release() {
 
     fs::write(&exports, "/ 127.0.0.1(rw,insecure,subtree_check)").unwrap();
     let (sender, refusals) = channel();
-    let nodes = format!("--gfs={},localhost:{}", start_old_node(sender), gfs.base_port());
+    let nodes = format!("--gfs={},localhost:{}", start_refusing_node(sender), gfs.base_port());
     let flag = format!("--exports-file={}", exports.path().display());
     let strict = Cluster::prepared(PROGRAM, 1, &[&nodes, "--gfs-user=root", &flag], |_| {});
     let mut nobody = Client::new(&strict.endpoint(0));

@@ -292,23 +292,6 @@ impl Request {
         matches!(self, Request::Lock { waits: true, .. })
     }
 
-    pub(in crate::inodes) fn needs_format_11(&self) -> bool {
-        match self {
-            Request::Open(open) => matches!(
-                open.creation,
-                Some((Creation::Masked(..) | Creation::ExclusiveFile(_), _))
-            ),
-            Request::Mounted(_)
-            | Request::IdentifyAs { .. }
-            | Request::CreateSessionAs { .. }
-            | Request::Resume(..)
-            | Request::EndSession(_)
-            | Request::Report(_)
-            | Request::Reclaim(_) => true,
-            _ => false,
-        }
-    }
-
     /// Returns whether a late copy does no harm, so that the result needs no record.
     pub(super) fn is_repeatable(&self) -> bool {
         use Request::{Check, List, Mounted, Renew, Restarted, Resume, Test};

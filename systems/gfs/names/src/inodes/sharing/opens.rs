@@ -70,7 +70,7 @@ impl Namespace {
         self.check_reservations(file, open, known.as_ref(), clock.log)?;
         // That may have revoked the last holder of an orphan.
         let inode = self.open_in(view, file)?;
-        // The truncation follows in a second request. Nodes before format 11 refuse only that.
+        // The truncation follows in a second request.
         let truncates = open.creation.as_ref().is_some_and(|(_, new)| new.length == Some(0));
         if truncates && !is_new && self.keeps_orphans() {
             check_resizable(view.caller, &inode, contents)?;
