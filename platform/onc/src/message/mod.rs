@@ -35,7 +35,7 @@ const RPC_VERSION: u32 = 2;
 /// The size of a credential or a verifier in bytes, by RFC 5531 §8.2.
 const MAX_AUTH: u32 = 400;
 
-/// The flavour of a verifier whose body is a `traceparent`. Earlier releases skip any verifier.
+/// The flavour of a verifier whose body is a `traceparent`.
 const AUTH_TRACED: u32 = 0x0053_594f;
 
 /// The header of a call.
