@@ -53,7 +53,7 @@ enum Chore {
     Fuzz(fuzz::Fuzz),
     /// Update generated code, generated pages, stories and pinned numbers
     Bless(bless::Bless),
-    /// Check the promises to the releases: API, flags, JSON, data, upgrades
+    /// Check the promises to the last release: its manual, its programs and its units
     Compat(compat::Compat),
     /// Build the programs for production, and pack them into an archive and a Debian package
     Dist(dist::Dist),

@@ -155,8 +155,11 @@ fn with_releases() -> Vec<Step> {
     let drills =
         drill::systems().map(|it| chore(format!("procedures {it}"), format!("drill {it}")));
     let promises = SYSTEMS.iter().flat_map(|system| system.promises);
-    let promises =
-        promises.map(|promise| promise.name).chain([compat::DEPLOYED, compat::DOCUMENTED]);
+    let promises = promises.map(|promise| promise.name).chain([
+        compat::DEPLOYED,
+        compat::DOCUMENTED,
+        compat::PROGRAMS,
+    ]);
     let promises = promises.map(|name| format!("compat {name}"));
     drills.chain(promises.map(|words| chore(words.clone(), words))).collect()
 }

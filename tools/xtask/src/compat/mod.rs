@@ -8,6 +8,7 @@
 
 mod deployed;
 mod documented;
+mod programs;
 pub mod release;
 
 use std::path::PathBuf;
@@ -32,6 +33,9 @@ pub const DEPLOYED: &str = "deployed";
 
 /// The promise that runs the manual of the release.
 pub const DOCUMENTED: &str = "documented";
+
+/// The promise that compiles programs for the crates of that manual.
+pub const PROGRAMS: &str = "programs";
 
 /// The arguments of `cargo xtask compat`.
 #[derive(Args)]
@@ -58,6 +62,9 @@ impl Compat {
     }
 
     fn check(&self, name: &str) -> Result<()> {
+        if name == PROGRAMS {
+            return programs::check();
+        }
         let new = dev_program(self.program.as_deref(), "synod")?;
         if name == DEPLOYED {
             return deployed::check(&new);
@@ -78,6 +85,7 @@ fn descriptions() -> Vec<(&'static str, &'static str)> {
     let mut all = vec![
         (DEPLOYED, "the released units, manifests and settings start today's programs"),
         (DOCUMENTED, "the commands in the released manual still succeed"),
+        (PROGRAMS, "programs that follow that manual still compile"),
     ];
     all.extend(promises().map(|promise| (promise.name, promise.about)));
     all

@@ -73,7 +73,6 @@ impl Target {
         let port =
             if nodes <= MAX_RESERVED_NODES { ports::reserve(10 * nodes) } else { LARGE_PORT };
         let folder = tempfile::tempdir()?;
-        // An earlier release, which may be a contender, lacks the flag.
         let more = if workers > 0 { format!("--workers {workers} ") } else { String::new() };
         let flags = format!("up --json --nodes {seated} {more}--base-port {port} --data");
         let mut up = command(program, &flags);
