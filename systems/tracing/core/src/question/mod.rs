@@ -47,8 +47,8 @@ pub enum Question {
     /// [`Answer::matches`] holds a part for each trace in which joining may change them.
     Operations(String),
     /// Asks for the outlines of the newest spans that start in this range. A span that names its
-    /// callee also gets a child of that service
-    /// with the ID 0, which stands for the span that the callee may not send.
+    /// callee also gets a child of that service with the ID 0, which stands for the span that the
+    /// callee may not send.
     /// [`Answer::next`] is set if the collector may have parts outside the range.
     Calls((u64, u64)),
     /// Asks as [`Question::Operations`] does, but skips these traces.
