@@ -10,7 +10,6 @@ use alloc::string::String;
 use alloc::vec;
 use core::time::Duration;
 
-use bigtable_rows::Error;
 use bytes::Bytes;
 use model::{Moment, NodeId};
 use serde::{Deserialize, Serialize};

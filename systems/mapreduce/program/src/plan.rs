@@ -10,7 +10,7 @@ use mapreduce::streaming::keys::{KeyParts, Partitioner};
 use mapreduce::streaming::lines::{Fields, SplitLines};
 use serde::{Deserialize, Serialize};
 
-use crate::extras::{Container, Extras};
+use crate::extras::Extras;
 use crate::formats::codec::Codec;
 use crate::formats::input::Framing;
 use crate::storage::modes::Umask;

@@ -10,7 +10,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::fan_out::Answers;
-use crate::filter::Filter;
 use crate::id::{SpanId, TraceId};
 use crate::limits::MAX_OUTLINES;
 use crate::otlp::{self, Span};

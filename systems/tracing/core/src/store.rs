@@ -114,9 +114,9 @@ impl Store {
         bounds: Bounds,
         steps: Steps,
         mutant: Option<Mutant>,
-        report: impl FnMut(usize, usize),
+        mut report: impl FnMut(usize, usize),
     ) -> Result<Store, OpenError> {
-        let synced = read_slots(files)?;
+        let mut synced = read_slots(files)?;
         let numbers = find_segments(files, &mut synced)?;
         let index = Index { steps, ..Index::default() };
         let mut store = Store { index, synced, bounds, mutant, discarded: 0, suspect: 0 };

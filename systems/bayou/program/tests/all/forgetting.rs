@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::workspace::{Workspace, source};
+use crate::workspace::Workspace;
 
 const SCHEMA: &str = "CREATE TABLE notes (id INTEGER PRIMARY KEY, text);
     CREATE TABLE tags (id INTEGER PRIMARY KEY, text); INSERT INTO tags VALUES (1, 'tag')";

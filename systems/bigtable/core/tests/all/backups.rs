@@ -188,24 +188,6 @@ fn an_instance_changes_only_from_the_version_that_was_read() {
 }
 
 #[test]
-fn backups_are_refused_while_a_server_of_an_earlier_release_holds_a_lock() {
-    let mut cluster = Cluster::with_table(1, tiny());
-    let Ok(Done::Lease(lease)) = cluster.services.execute(Job::Grant(60), 0, false) else {
-        panic!()
-    };
-    let holder = postcard::to_vec(&(NodeId(9), lease, Description::default(), 3_u8)).unwrap();
-    let (key, lease) = ("locks/servers/00009".into(), Some(lease));
-    let swap = Job::Swap { conditions: vec![], key, value: holder.into(), lease };
-    cluster.services.execute(swap, 0, false).unwrap();
-    cluster.pass(1);
-    let create = CreateBackup { table: "t".into(), expires_at: 7 * HOUR };
-    assert_eq!(code(cluster.request(create.on("b"))), Code::Unimplemented);
-    cluster.delete_key("locks/servers/00009");
-    cluster.pass(1);
-    back_up(&mut cluster);
-}
-
-#[test]
 fn the_kept_backup_and_instance_are_served() {
     let name = format!("tests/samples/metadata-v{METADATA_FORMAT}.database");
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);

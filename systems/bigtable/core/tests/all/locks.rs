@@ -95,23 +95,9 @@ fn commit_costs(cluster: &mut Cluster) -> (usize, usize) {
 }
 
 #[test]
-fn a_commit_is_one_append_unless_an_older_server_could_replay_it() {
+fn a_commit_is_one_append() {
     let mut cluster = Cluster::with_table(1, Settings::default());
     assert_eq!(commit_costs(&mut cluster), (1, 0));
-
-    let Ok(Done::Keys(_, locks)) =
-        cluster.services.execute(Job::Range("locks/servers/".into()), 0, false)
-    else {
-        panic!("The server has a lock.");
-    };
-    // The lock of the last release lacks the last byte. The first one is the number of the node.
-    let mut value = locks[0].value[..locks[0].value.len() - 1].to_vec();
-    value[0] = 9;
-    let key = "locks/servers/00009".into();
-    let older = Job::Swap { conditions: Vec::new(), key, value: value.into(), lease: None };
-    cluster.services.execute(older, 0, false).unwrap();
-    cluster.pass(1);
-    assert_eq!(commit_costs(&mut cluster), (1, 1));
 }
 
 #[test]

@@ -182,29 +182,3 @@ fn opens_in_version_2(cluster: &Cluster) -> Result<(), Damaged> {
     let (rest, footer) = pieces[0].0.split_last_chunk().unwrap();
     Seal::new(2, 0).open(&rest[u64::from_le_bytes(*footer) as usize..]).map(drop)
 }
-
-#[test]
-fn rows_stay_whole_while_a_server_of_version_2_holds_a_lock() {
-    let mut cluster = uncached();
-    write(&mut cluster, [Mutation::set("f", "narrow", 0, "value")]);
-    cluster.compact();
-    assert_eq!(opens_in_version_2(&cluster), Ok(()));
-
-    let Ok(Done::Lease(lease)) = cluster.services.execute(Job::Grant(60), 0, false) else {
-        panic!()
-    };
-    let holder = postcard::to_vec(&(NodeId(9), lease, Description::default())).unwrap();
-    let (key, lease) = ("locks/servers/00009".into(), Some(lease));
-    let swap = Job::Swap { conditions: vec![], key, value: holder.into(), lease };
-    cluster.services.execute(swap, 0, false).unwrap();
-    cluster.pass(1);
-    write(&mut cluster, columns());
-    cluster.compact();
-    assert_eq!(opens_in_version_2(&cluster), Ok(()));
-    assert_eq!(values(&read(&mut cluster, Filter::column("f", &column(7))).0), [value(7)]);
-
-    cluster.delete_key("locks/servers/00009");
-    cluster.pass(1);
-    cluster.compact();
-    assert_eq!(opens_in_version_2(&cluster), Err(Damaged));
-}

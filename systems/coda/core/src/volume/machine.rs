@@ -6,7 +6,7 @@ use bytes::Bytes;
 use replica::Machine;
 
 use super::{Header, MAX_CLIENTS, Part, Volume};
-use crate::interface::{Command, Page, Query, Reply};
+use crate::interface::{Command, Query, Refusal, Reply};
 use crate::listing::Listing;
 use crate::merge::Rules;
 use crate::object::Object;

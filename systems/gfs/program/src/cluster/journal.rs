@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use gfs::disk::{Done, Fault, Format, Job, Journal, JournalLimits, Lane, MAX_HOLE_MAP};
-use node::{Config, DiskFiles};
+use node::DiskFiles;
 
 use super::lock;
 use super::open_files::OpenFiles;

@@ -8,12 +8,11 @@ use commands::system::{Ordered, OverRaft, Replication, answer_with_workers};
 use mapreduce::Master;
 use mapreduce::interface::{Command, Profile, Query, Reply};
 use mapreduce::names::WorkerId;
-use model::NodeId;
 use node::health::Problem;
 use node::{Address, Config, Handle, Protocol};
 use protocols_order::raft::Raft;
 use replica::joiner::Place;
-use replica::workers::{Role, WorkerReply, is_worker};
+use replica::workers::{Role, is_worker};
 use replica::{
     Machine, Member, Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply, TakeoverReport,
 };

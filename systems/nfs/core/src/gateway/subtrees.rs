@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use gfs_names::FileId;
 use gfs_names::inodes::sharing::Request::{Close, Unlock, Withdraw};
-use gfs_names::inodes::{Change, Error, Operation, Outcome, Read, Request, Scope};
+use gfs_names::inodes::{Change, Operation, Outcome, Read, Request, Scope};
 
 use super::{Effect, Gateway, Pending, Response, Task};
 use crate::exports::SubtreeCheck;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gfs_names::inodes::{self, Error, Reply, Request};
+use gfs_names::inodes::{self, Request};
 
 use super::compound::{Replies, compound, create_session, exchange_id, sequence};
 use super::session::opaque;

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use core::hash::Hasher;
 
 use bytes::Bytes;
-use gfs_names::inodes::sharing::{self, Answer, Host, Limits, Request, Resumed, SessionKey};
-use gfs_names::inodes::{Error, Outcome};
+use gfs_names::inodes::Outcome;
+use gfs_names::inodes::sharing::{self, Answer, Host, Limits, Request, SessionKey};
 
 use super::callbacks::BackChannel;
 use super::slots::{BACK_CHANNEL_BIT, MAX_CACHED};

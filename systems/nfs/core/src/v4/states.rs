@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use gfs_names::inodes::sharing::{self, Answer, MAY_READ, MAY_WRITE, Request, Share};
-use gfs_names::inodes::{self, Change, Creation, Error, Outcome};
+use gfs_names::inodes::{self, Change, Creation, Outcome};
 use xdr::Encoded;
 
 use super::attributes::{NewAttributes, SIZE, Set, bitmap};

@@ -31,8 +31,8 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use model::Moment;
 use model::order::Order;
-use model::{Moment, NodeId};
 use replica::{Membership, Replicated, ReplicatedCommand};
 
 use crate::database::{Command, Database};

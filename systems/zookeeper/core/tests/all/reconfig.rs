@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use model::NodeId;
-use replica::{Operation, ReplicatedCommand};
 use served::{Connection, Exit, Input, Output};
 use zookeeper::acl::{Id, Identity};
-use zookeeper::database::{Command, FORMAT, Handshake};
+use zookeeper::database::Handshake;
 use zookeeper::reconfiguration::{Plan, Reconfiguration};
 use zookeeper::request::Request;
 use zookeeper::response::{Error, Outcome, Response};
