@@ -9,7 +9,6 @@ use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use coda::Volume;
 use coda::interface::{BlobPair, Command, Founding, Query, Reply};
 use coda::layout::Summary;
 use coda::object::{Access, Blob, Piece, Time};
@@ -19,7 +18,7 @@ use login::{Connection, Login, Token};
 use net::{Backoff, Failover};
 use node::request_queue::lock;
 use node::tls::Credentials;
-use replica::{Machine, Operation};
+use replica::Operation;
 
 use crate::wire::{Request, Response, SERVICE, Welcome};
 

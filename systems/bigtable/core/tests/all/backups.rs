@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bigtable::{Call, Description, Done, Job, METADATA_FORMAT, Settings};
+use bigtable::{Call, METADATA_FORMAT, Settings};
 use bigtable_rows::Administration::{self, *};
 use bigtable_rows::{
     Code, Error, FamilyChange, GcRule, Instance, InstanceState, Mutation, Read, Request, Response,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bigtable::{Call, Done, Job, Reply, Settings};
+use bigtable::{Call, Reply, Settings};
 use bigtable_rows::{FamilyChange, Filter, Mutation, Read, Request, Schema};
 use model::NodeId;
 

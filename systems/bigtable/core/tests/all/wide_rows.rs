@@ -1,13 +1,12 @@
 //! The cost of reads in rows with many columns or versions, counted in bytes of SSTables.
 
+use bigtable::Settings;
 use bigtable::format::{Damaged, sstable};
-use bigtable::{Description, Done, Job, Settings};
 use bigtable_rows::Filter::{self, CellsPerColumnLimit, CellsPerRowLimit, Chain, PassAll};
 use bigtable_rows::{
     FamilyChange, GcRule, Mutation, Page, Read, Request, Response, RowMutation, Rule, TimeRange,
 };
 use lsm::table::Seal;
-use model::NodeId;
 
 use crate::cluster::Cluster;
 
@@ -172,13 +171,4 @@ fn a_read_passes_over_deleted_families_and_garbage() {
     let (page, reads) = read(&mut cluster, older);
     assert_eq!(values(&page), [value(CELLS - 2)]);
     assert!(reads.iter().sum::<u64>() <= 5 * BLOCK_BYTES, "{reads:?}");
-}
-
-/// Returns whether a release that knows only version 2 opens the index of the only SSTable.
-fn opens_in_version_2(cluster: &Cluster) -> Result<(), Damaged> {
-    let mut files = cluster.services.files.iter().filter(|it| it.0.starts_with("sstables/"));
-    let (Some((_, pieces)), None) = (files.next(), files.next()) else { panic!() };
-    assert!(sstable::rows_of(&pieces[0].0).is_ok());
-    let (rest, footer) = pieces[0].0.split_last_chunk().unwrap();
-    Seal::new(2, 0).open(&rest[u64::from_le_bytes(*footer) as usize..]).map(drop)
 }

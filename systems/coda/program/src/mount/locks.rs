@@ -14,7 +14,6 @@ use coda::interface::{Query, Reply};
 use coda::object::Link;
 use coda::venus::{Error, Lock, Locks, Moment, Verdict};
 use coda::version::Id;
-use commands::print::print_notice;
 use fuser::{Errno, FileHandle, INodeNo, LockOwner, LockType, ReplyLock, RequestId};
 use node::event_loop::since_boot;
 use replica::Operation;

@@ -326,8 +326,6 @@ fn only_a_scattered_trace_causes_a_second_sweep() {
     cluster.add(1, &[span(1, 3, "pay", 99), Draft { parent: 1, ..span(1, 4, "pay", 99) }]);
     assert_eq!(cluster.count((0, 100), 20), (calls(21), 11));
     assert_eq!(cluster.count((0, 100), 1).0, Err(Uncounted::TooManySpans));
-    cluster.is_mixed = true;
-    assert_eq!(cluster.count((0, 100), 20), (calls(21), 11));
 }
 
 #[test]

@@ -1,11 +1,7 @@
 //! Jaeger's query API. `cargo xtask conformance tracing` compares it with Jaeger.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpListener;
-
 use dapper::draft::{Draft, export};
 use dapper::limits::MAX_OUTLINES;
-use dapper::question::{Answer, Question};
 use serde_json::{Value, json};
 
 use crate::otlp::EXPORT;
