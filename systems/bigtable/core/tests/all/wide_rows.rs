@@ -1,12 +1,10 @@
 //! The cost of reads in rows with many columns or versions, counted in bytes of SSTables.
 
 use bigtable::Settings;
-use bigtable::format::{Damaged, sstable};
 use bigtable_rows::Filter::{self, CellsPerColumnLimit, CellsPerRowLimit, Chain, PassAll};
 use bigtable_rows::{
     FamilyChange, GcRule, Mutation, Page, Read, Request, Response, RowMutation, Rule, TimeRange,
 };
-use lsm::table::Seal;
 
 use crate::cluster::Cluster;
 
