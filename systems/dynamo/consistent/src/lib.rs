@@ -25,5 +25,5 @@ pub use server::{Call, Member, Ordered, Response, Server, Settings, Timer, Work}
 pub use words::WordBuffer;
 
 /// The version of what logs and checkpoints store. Format 2 has fields that expire. A cluster moves
-/// to it with its first write after all members have been upgraded.
+/// to it with its first write.
 pub const FORMAT: u64 = 2;

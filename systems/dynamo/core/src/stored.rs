@@ -12,11 +12,10 @@ use served::{Input, Output, Progress, Report, Served};
 
 use crate::key::Partition;
 use crate::node::files::{Job, Outcome};
-use crate::node::{Call, FileMessage, Message, Node, Release, Reply, Timer};
+use crate::node::{Call, FileMessage, Message, Node, Reply, Timer};
 use crate::store::Record;
 
-/// A probe of this partition, which does not exist, asks for the time of day. An earlier program
-/// answers it as any other probe.
+/// A probe of this partition, which does not exist, asks for the time of day.
 const TIME_PROBE: Partition = Partition::MAX - 1;
 
 /// The directory of a node's files.
@@ -146,12 +145,8 @@ impl<D: Disk> Process for StoredNode<D> {
         match &message {
             // A member gets no request before its first heartbeat, and a connection keeps its
             // order. So a node that starts has read the clocks of its first quorum.
-            Message::Heartbeat { boot, .. } => {
-                let is_due = Release::of(*boot) == Release::Current
-                    && self.clocks.begin_question(from, out.now());
-                if is_due {
-                    out.send(from, Message::Probe { operation: 0, partition: TIME_PROBE, root: 0 });
-                }
+            Message::Heartbeat { .. } if self.clocks.begin_question(from, out.now()) => {
+                out.send(from, Message::Probe { operation: 0, partition: TIME_PROBE, root: 0 });
             }
             Message::Probe { partition: TIME_PROBE, .. } => {
                 let own = out.time_of_day().0;

@@ -119,9 +119,7 @@ impl Replication for Replicas {
     type State = Port;
 
     fn process(&self, place: &Place, own: &Member, config: &Config) -> ConsistentNode {
-        let mut settings = self.0.clone();
-        settings.holds_upgrade = config.holds_upgrade;
-        Server::new(OverRaft::<Store>::member(place, own, config), settings)
+        Server::new(OverRaft::<Store>::member(place, own, config), self.0.clone())
     }
 
     fn take_over(

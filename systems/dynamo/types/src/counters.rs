@@ -34,14 +34,15 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::causality::{Dot, VersionVector};
+use crate::earlier_formats::migration;
 use crate::entry::{Content, Field, Kind, Stamp, Version};
 use crate::fences::has_seen;
 use crate::flags::Flag;
 use crate::markers::{self, Outage};
 use crate::object::{Object, is_shared, latest, number};
 use crate::outage::{precedes, removals};
+use crate::subtotals;
 use crate::tally::{Reset, Series, Start, Sum, Tally, Witness};
-use crate::{migration, subtotals};
 
 /// One field that is, or has been, a counter.
 #[derive(Clone, Copy)]

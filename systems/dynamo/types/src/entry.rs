@@ -132,8 +132,8 @@ impl Change {
         self.removed.first().is_some_and(|(_, dot)| *dot == Change::clearing().1)
     }
 
-    /// Returns whether it has a clearing or a [`Splice`], which earlier programs would misread.
-    pub fn has_shorthand(&self) -> bool {
+    /// Returns whether it has a clearing or a [`Splice`].
+    pub(crate) fn has_shorthand(&self) -> bool {
         // Only a string is spliced, and its field precedes all others.
         let first = self.added.first().map(|entry| &entry.version.content);
         self.clears() || matches!(first, Some(Content::Splice(_)))

@@ -83,7 +83,7 @@ impl Edit<'_> {
             self.remove(&field_time(name));
         }
         if let Some(time) = time {
-            assert!(self.is_upgraded(), "An earlier release would keep the field.");
+            assert!(self.is_upgraded(), "Format 1 has no times of fields.");
             self.set(field_time(name), Bytes::copy_from_slice(&time.to_be_bytes()));
             self.set(timed_field(time, name), Bytes::new());
         }

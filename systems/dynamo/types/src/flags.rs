@@ -57,7 +57,7 @@ impl Stamp {
         }
     }
 
-    /// Adds a flag, unless a node of format 1 or 2 has chosen a tag that leaves no room.
+    /// Adds a flag, unless the tag is of format 1 or 2, and leaves no room.
     pub(crate) fn set(&mut self, flag: Flag) {
         if self.request() <= REQUEST_BITS {
             self.tag |= HAS_FLAGS | (1 << flag as u32);

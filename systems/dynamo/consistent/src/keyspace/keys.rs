@@ -70,7 +70,7 @@ pub struct Keyspace {
     pub channels: Channels,
     pub events: Events,
     pub limits: Limits,
-    /// Whether the log has format 2, because all members run a later program than release 4.
+    /// Whether the log has format 2, in which fields can expire.
     pub is_upgraded: bool,
     /// Whether a batch is running that repeats the writes of a Redis.
     pub is_repeating: bool,

@@ -274,8 +274,6 @@ impl Run {
         // The journal must not show a message whose pipeline has ended before it.
         request.is_transaction |=
             self.history.leeway.cuts_pipelines && request.lines[0].starts_with("publish");
-        // Before the upgrade, a pipeline would end at such a command.
-        request.is_transaction |= request.lines[0].contains(" fields ");
         Step::Send(request, task)
     }
 

@@ -58,7 +58,7 @@ pub const WRITES: &[&str] = &[
     "toss S L V",
 ];
 
-/// The writes of a hash with one field, which ends with that. They need an upgraded cluster.
+/// The writes of a hash with one field, which ends with that.
 pub const FIELD_WRITES: &[&str] =
     &["hsetex h fields 1 x V px T", "hsetex h fields 1 x V px T", "hpersist h fields 1 x", "del h"];
 

@@ -10,7 +10,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_types::Reply;
-use dynamo_types::commands::NOT_UPGRADED;
 use simulator::HistoryVerdict;
 
 use super::commands::{action, is_write, name};
@@ -149,8 +148,6 @@ impl History {
             }
             Outcome::Done { replies, .. } => Some(self.complete(id, replies)?),
             Outcome::Aborted(Reply::NullArray) => None,
-            // Its node has not heard from all others yet. It counts as a call without a response.
-            Outcome::Aborted(Reply::Error(why)) if why == NOT_UPGRADED => return Ok(None),
             Outcome::Aborted(reply) => return Err(format!("#{id} is aborted with {reply}.")),
         };
         self.events += 1;

@@ -115,12 +115,8 @@ impl Node {
             })
     }
 
-    /// Checks that it goes by the time of the cluster, or by that of a Redis which it follows, and
-    /// that it has learnt the releases of the nodes which have told it their times.
+    /// Checks that it goes by the time of the cluster, or by that of a Redis which it follows.
     pub(super) fn check_clocks(&mut self, out: &Out<Node>) {
-        if *self.server.upgraded_nodes() != self.readings.answered {
-            self.violation.get_or_insert("it is wrong about the release of a node".into());
-        }
         let store = self.server.store();
         let is_right = if store.is_following() {
             self.now == store.time()

@@ -168,11 +168,8 @@ parameters! {
         /// What the cluster is used for.
         scenario: Scenario = Scenario::Usual
             => [Scenario::Usual, Scenario::Full, Scenario::Cache, Scenario::Following],
-        /// Whether the cluster begins at format 1. It upgrades once the nodes have read each
-        /// other's clocks.
+        /// Whether the cluster begins at format 1. Its first batch in the log raises that.
         old_format: bool = false => [true],
-        /// Whether the last node keeps such a cluster at format 1.
-        holds_upgrade: bool = false => [true],
         /// The ticks that a server counts at once after the first subscription, so that a short run
         /// has long silences. It counts about ten times as many as usual at most.
         ticks_at_once: u32 = 1 => [4, 10, 100, 100],
@@ -184,7 +181,7 @@ impl Tuning {
         (self.learner && nodes > 1).then(|| NodeId(nodes as u16 - 1))
     }
 
-    fn settings(&self, node: NodeId, nodes: usize) -> Settings {
+    fn settings(&self, node: NodeId) -> Settings {
         let mut settings = Settings::new(u64::MAX, engine::of(node));
         if self.eviction {
             settings.max_bytes = CACHE_BYTES;
@@ -199,7 +196,6 @@ impl Tuning {
                 settings.eviction = Policy::AllKeys(Criterion::Frequency);
             }
         }
-        settings.holds_upgrade = self.holds_upgrade && node.index() + 1 == nodes;
         settings
     }
 
@@ -279,7 +275,7 @@ impl Exhibit for Node {
         let learner = lab.own.learner_among(lab.nodes);
         let entries = founders.iter().map(|node| founder(node, Some(node) == learner));
         let setup = Setup::founder(node, entries.collect());
-        let settings = lab.own.settings(node, lab.nodes);
+        let settings = lab.own.settings(node);
         let mut simulated =
             Node::new(Membership::new(setup, replica), settings, work_time, lab.mutant);
         if reads_clocks {
@@ -291,8 +287,6 @@ impl Exhibit for Node {
         simulated.clock.grain = lab.own.clock_grain.as_nanos() as u64;
         simulated.clock.has_near_peers = lab.own.skew < DAY / 1_000;
         simulated.ticks_at_once = lab.own.ticks_at_once;
-        simulated.stays_old =
-            old_format && (lab.own.holds_upgrade || lab.nodes > 1 && !reads_clocks);
         simulated
     }
 

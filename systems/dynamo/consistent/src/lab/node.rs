@@ -67,9 +67,6 @@ pub struct Node {
     pub(super) policy: Policy,
     pub(super) ticks_at_once: u32,
     tick_timers: u32,
-    /// Whether the cluster must stay at format 1: a node holds the upgrade, or the nodes never
-    /// learn each other's releases.
-    pub(super) stays_old: bool,
     /// The longest time that a thread takes for its work, or 0 if the node has no threads.
     work_time: Duration,
     /// For each work that a thread has, the server before it gave that work away. Work itself can
@@ -155,22 +152,16 @@ impl Process for Node {
         self.calls.note_input(&input);
         let mut read_keys = Vec::new();
         let mut accepted = None;
-        match &input {
-            Input::Call { id, call: Call::Execute(batch) } => {
-                read_keys = self.keys_to_note(batch);
-                accepted = self.may_upgrade().then_some(*id);
-            }
-            Input::Connection(Connection::Connected(nodes)) => {
-                self.readings.answered.retain(|node| nodes.contains(node));
-            }
-            _ => {}
+        if let Input::Call { id, call: Call::Execute(batch) } = &input {
+            read_keys = self.keys_to_note(batch);
+            accepted = Some(*id);
         }
         self.with_server(out, |server, out| server.request(input, out));
         if !read_keys.into_iter().all(|place| self.server.has_noted_read(place)) {
             self.note(Err("a read does not count as a use of its key".into()));
         }
         if accepted.is_some_and(|id| !self.calls.is_open(id)) {
-            self.note(Err("it refuses a batch although all members know format 2".into()));
+            self.note(Err("it answers a batch without its replica".into()));
         }
     }
 
@@ -272,7 +263,6 @@ impl Node {
             policy,
             ticks_at_once: 1,
             tick_timers: 0,
-            stays_old: false,
             work_time,
             lenders: VecDeque::new(),
             is_work_due: false,
@@ -325,14 +315,6 @@ impl Node {
     fn stamp(&self, out: &Out<Node>) -> Stamp {
         let own = self.clock.show(out.time_of_day());
         Stamp { now: self.readings.millis(own, out.now()), is_full: self.is_full() }
-    }
-
-    /// Returns whether it knows that all members can execute format 2.
-    fn may_upgrade(&self) -> bool {
-        let has_members = self.server.member().directory().is_some_and(|it| it.changes() > 0);
-        let have_answered = self.peers.iter().all(|peer| self.readings.answered.contains(peer));
-        self.server.store().keyspace().is_upgraded
-            || !self.stays_old && has_members && have_answered
     }
 
     /// Lets the server count the ticks of one timer.

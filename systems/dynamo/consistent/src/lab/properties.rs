@@ -22,7 +22,6 @@ impl Protocol for Node {
         Invariant { name: "an expired key never returns", holds: none_is_revived },
         Invariant { name: "each step is as specified", holds: steps_are_as_specified },
         Invariant { name: "the invariants of every replica hold", holds: replicas_are_sound },
-        Invariant { name: "an upgrade waits for all members", holds: upgrade_waits },
         Invariant { name: "a checkpoint loses nothing", holds: checkpoints_lose_nothing },
     ];
 
@@ -143,11 +142,4 @@ fn replicas_are_sound(nodes: &[&Node]) -> Result<(), String> {
     let replicas = Vec::from_iter(nodes.iter().map(|node| node.server.member().replica()));
     let own = &Core::INVARIANTS[Raft::<Ordered>::INVARIANTS.len()..];
     own.iter().try_for_each(|invariant| (invariant.holds)(&replicas))
-}
-
-fn upgrade_waits(nodes: &[&Node]) -> Result<(), String> {
-    match nodes.iter().find(|it| it.stays_old && it.server.store().keyspace().is_upgraded) {
-        Some(node) => Err(format!("{} has format 2.", node.server.member().id())),
-        None => Ok(()),
-    }
 }

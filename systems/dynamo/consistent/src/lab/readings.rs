@@ -1,7 +1,4 @@
-//! What a node must have learnt from the messages about clocks: the times of the other nodes, and
-//! that they know format 2.
-
-use std::collections::BTreeSet;
+//! What a node must have learnt from the messages about clocks: the times of the other nodes.
 
 use dynamo_types::clocks::Clocks;
 use model::{Moment, NodeId, Out};
@@ -16,8 +13,6 @@ use crate::server::time_in;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Readings {
     clocks: Clocks,
-    /// The nodes that have answered since they have connected.
-    pub answered: BTreeSet<NodeId>,
 }
 
 impl Readings {
@@ -30,7 +25,6 @@ impl Readings {
     pub fn take(&mut self, from: NodeId, commands: &[Ordered], now: Moment) -> bool {
         let mut times = commands.iter().map_while(time_in);
         let Some(time) = times.next() else { return false };
-        self.answered.insert(from);
         self.clocks.take_answer(from, time, now);
         times.for_each(|third| self.clocks.take_third_clock(third, now));
         true

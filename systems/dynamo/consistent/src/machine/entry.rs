@@ -50,7 +50,7 @@ pub enum Change {
     Evict(Vec<Victim>),
     /// Counts the reads of one node, so that every leader knows which keys to keep.
     Use(Vec<Use>),
-    /// Begins format 2, in which fields can expire, and runs a batch. Release 4 cannot read it.
+    /// Begins format 2, in which fields can expire, and runs a batch.
     Upgrade(Arc<Batch>),
 }
 

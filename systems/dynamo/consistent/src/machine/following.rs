@@ -66,7 +66,7 @@ pub fn check_loaded(keyspace: &Keyspace) -> Result<(), Reply> {
 }
 
 /// Returns whether a batch comes from the follower.
-pub fn is_guarded(batch: &Batch) -> bool {
+fn is_guarded(batch: &Batch) -> bool {
     batch.watches.iter().any(|watch| watch.database == DATABASES && watch.name == KEY)
 }
 

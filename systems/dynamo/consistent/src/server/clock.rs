@@ -1,9 +1,9 @@
 //! Reads [the clocks of the other nodes](dynamo_types::clocks), so that a leader with a wrong clock
 //! ends no key early.
 //!
-//! The question is a `Forward` without commands, which an earlier program ignores. The answer is
-//! one with stamped entries of an incarnation that no node has: the sender's clock, and perhaps a
-//! third one. It never reaches the log.
+//! The question is a `Forward` without commands. The answer is one with stamped entries of an
+//! incarnation that no node has: the sender's clock, and perhaps a third one. It never reaches the
+//! log.
 
 use alloc::vec::Vec;
 
@@ -61,7 +61,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
             return true;
         };
         let Some(time) = time_in(first) else { return false };
-        self.upgraded.insert(from);
         self.clocks.take_answer(from, time, out.now());
         if let Some(third) = commands.get(1).and_then(time_in) {
             self.clocks.take_third_clock(third, out.now());
@@ -70,10 +69,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
     }
 
     fn tell_time(&mut self, to: NodeId, out: &mut Out<Self>) {
-        if self.holds_upgrade() {
-            // The other would take an answer as the sign of a later release.
-            return;
-        }
         let origin = Origin { node: self.member.replica().id(), incarnation: ANSWER, number: 0 };
         let entry = |time: Moment| {
             let stamp = Stamp { now: time.0 / NANOS_PER_MILLI, is_full: false };

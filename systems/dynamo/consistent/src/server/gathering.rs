@@ -1,8 +1,8 @@
 //! The pipelines of many clients share one entry of the log, if they arrive together.
 //!
-//! A node gathers them until its flush, so none waits for that. They become one pipeline, which
-//! every release can run. The node splits its replies. If it ends early, the calls that have not
-//! begun get entries of their own.
+//! A node gathers them until its flush, so none waits for that. They become one pipeline, whose
+//! replies the node splits. If it ends early, the calls that have not begun get entries of their
+//! own.
 
 use alloc::string::ToString;
 use alloc::sync::Arc;

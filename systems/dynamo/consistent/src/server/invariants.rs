@@ -3,7 +3,6 @@
 use alloc::collections::BTreeSet;
 
 use dynamo_types::channels::Counts;
-use model::NodeId;
 use model::order::Order;
 
 use super::audience::RENEWAL_TICKS;
@@ -44,11 +43,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
     /// Returns the number of its announcements and dismissals in flight.
     pub(crate) fn count_channel_calls(&self) -> usize {
         self.count_calls(Purpose::Channels)
-    }
-
-    /// Returns the other nodes that it takes for able to execute format 2.
-    pub(crate) fn upgraded_nodes(&self) -> &BTreeSet<NodeId> {
-        &self.upgraded
     }
 
     /// Returns whether it will log a read of a key.

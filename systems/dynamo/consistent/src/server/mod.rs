@@ -3,6 +3,7 @@
 mod audience;
 mod cache;
 mod clock;
+mod earlier_formats;
 mod gathering;
 mod interface;
 #[cfg(feature = "lab")]
@@ -11,7 +12,6 @@ mod process;
 mod publishing;
 mod serving;
 mod state;
-mod upgrade;
 mod waits;
 
 #[cfg(feature = "lab")]

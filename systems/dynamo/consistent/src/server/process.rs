@@ -71,7 +71,6 @@ impl<O: Order<Command = Ordered>> Process for Server<O> {
             Input::Connection(news) => {
                 if let Connection::Connected(nodes) = &news {
                     self.connected.clone_from(nodes);
-                    self.upgraded.retain(|node| nodes.contains(node));
                     self.read_clocks(out);
                 }
                 Input::Connection(news)
@@ -166,12 +165,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
                     out,
                 );
             }
-            Call::Execute(mut batch) => match self.check_members(&mut batch) {
-                Ok(()) => self.gather(id, batch, out),
-                Err(outcome) => {
-                    out.indicate(Output::Reply { id, reply: Response::Outcome(outcome) });
-                }
-            },
+            Call::Execute(batch) => self.gather(id, batch, out),
             Call::Wait { database, name, since } => self.wait(id, database, name, since, out),
             Call::Subscribe(counts) => self.audience.change(id, counts),
             Call::Census => {

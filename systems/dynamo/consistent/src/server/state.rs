@@ -1,6 +1,6 @@
 //! What the process of a node keeps.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use dynamo_types::clocks::Clocks;
@@ -31,9 +31,6 @@ pub struct Settings {
     pub eviction: Policy,
     /// The engine of scripts.
     pub engine: Engine,
-    /// Whether it passes for a member of release 4 while the store has format 1. It also counts
-    /// while another node leads.
-    pub holds_upgrade: bool,
 }
 
 /// A node of the consistent mode, over the order `O`.
@@ -68,8 +65,6 @@ pub struct Server<O: Order<Command = Ordered>> {
     pub(super) clocks: Clocks,
     /// The nodes to which it can send.
     pub(super) connected: Vec<NodeId>,
-    /// The nodes that have told their time since they have connected. Release 4 does not.
-    pub(super) upgraded: BTreeSet<NodeId>,
     /// The milliseconds since 1970 at the last flush.
     pub(super) now: u64,
 }
@@ -105,7 +100,7 @@ pub(super) enum RehearsalPhase {
 impl Settings {
     /// Returns the settings with this limit and this engine.
     pub fn new(max_bytes: u64, engine: Engine) -> Settings {
-        Settings { max_bytes, eviction: Policy::NoEviction, engine, holds_upgrade: false }
+        Settings { max_bytes, eviction: Policy::NoEviction, engine }
     }
 }
 
@@ -146,7 +141,6 @@ impl<O: Order<Command = Ordered>> Server<O> {
             peak_data_bytes: 0,
             clocks: Clocks::default(),
             connected: Vec::new(),
-            upgraded: BTreeSet::new(),
             now: 0,
         }
     }

@@ -1,14 +1,11 @@
-//! Fields of hashes that expire, and the upgrade that they need.
+//! Fields of hashes that expire, and the format that they need.
 
 use std::time::Duration;
 
-use dynamo_consistent::lab::{Node, run_alone};
-use dynamo_consistent::{Action, Batch, Call, Ending, Engine, Outcome, Store, Watch};
+use dynamo_consistent::lab::run_alone;
+use dynamo_consistent::{Action, Batch, Ending, Engine, Outcome, Store, Watch};
 use dynamo_types::Reply;
-use dynamo_types::commands::NOT_UPGRADED;
-use exhibit::{Exhibit, Lab};
-use model::{Choices, Effect, NodeId, Out, Process, Random};
-use served::{Input, Output};
+use model::NodeId;
 
 use crate::cluster::{Cluster, HOUR, NODES, pipeline};
 
@@ -87,31 +84,9 @@ fn the_leader_sweeps_fields_that_nobody_reads() {
 }
 
 #[test]
-fn fields_expire_only_once_all_members_have_shown_that_they_know_how() {
-    let mut cluster = Cluster::new([HOUR; NODES], &[NodeId(0), NodeId(1)]);
-    for line in ["hsetex h ex 100 fields 1 a 1", "httl h fields 1 a"] {
-        assert!(cluster.ask(NodeId(0), line).contains("all members"));
+fn the_first_command_on_times_of_fields_raises_format_1_even_if_it_only_reads() {
+    for (line, reply) in [("hsetex h ex 100 fields 1 a 1", "1"), ("httl h fields 1 a", "[-2]")] {
+        let mut cluster = Cluster::new([HOUR; NODES], &[NodeId(0), NodeId(1)]);
+        assert_eq!(cluster.ask(NodeId(0), line), reply);
     }
-    let outcomes =
-        cluster.call_together(NodeId(0), vec![pipeline(0, "set k w; httl h fields 1 a")]);
-    assert!(outcomes[0].to_string().starts_with("OK at"), "{}", outcomes[0]);
-    // This node has heard from both others.
-    cluster.ask(NodeId(2), "set k v");
-    assert_eq!(cluster.ask(NodeId(0), "httl h fields 1 a"), "[-2]");
-}
-
-#[test]
-fn a_node_that_knows_no_member_yet_does_not_upgrade() {
-    let mut lab = Lab::<Node>::new(NODES);
-    lab.own.old_format = true;
-    let mut node = Node::process(&lab, NodeId(0));
-    let mut out = Out::new(Choices::Seeded(Random::new(1)));
-    node.start(&mut out);
-    let call = Call::Execute(pipeline(0, "hsetex h px 10 fields 1 a 1"));
-    node.request(Input::Call { id: 1, call }, &mut out);
-    let reply = out.drain().find_map(|effect| match effect {
-        Effect::Indicate(Output::Reply { reply, .. }) => Some(reply.to_string()),
-        _ => None,
-    });
-    assert!(reply.is_some_and(|reply| reply.starts_with(NOT_UPGRADED)));
 }

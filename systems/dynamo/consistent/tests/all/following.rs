@@ -56,13 +56,6 @@ fn a_change_that_fails_leaves_no_position() {
 }
 
 #[test]
-fn following_begins_only_where_all_members_have_shown_that_they_know_its_rules() {
-    let mut cluster = Cluster::new([HOUR; NODES], &[NodeId(0), NodeId(1)]);
-    assert!(follow(&mut cluster, NodeId(0), "at 1", "ping").contains("all members"));
-    assert!(follow(&mut cluster, NodeId(2), "at 1", "ping").contains("PONG"));
-}
-
-#[test]
 fn a_field_stays_until_the_redis_deletes_it_or_the_cluster_takes_over() {
     let mut cluster = Cluster::new([HOUR; NODES], &[]);
     let time = HOUR.as_millis() + 10_000;

@@ -543,7 +543,7 @@ impl Protocol for Machine {
         matches!(
             message,
             Heartbeat { .. } | Swim(_) | Survey { .. } | Offers { .. } | Members(_) | Copies(_)
-        ) || matches!(message, Message::Stance(_) | Message::Understood | Message::Unheard)
+        ) || matches!(message, Message::Stance(_) | Message::Unheard)
     }
 
     fn check_at_rest(machines: &[&Self]) -> Result<(), String> {

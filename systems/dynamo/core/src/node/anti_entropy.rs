@@ -17,7 +17,6 @@ use dynamo_types::{Dot, VersionVector};
 use model::{NodeId, Out};
 use served::Output;
 
-use super::members::Peer;
 use super::message::{Message, Offer, Page};
 use super::transfers::Outline;
 use super::{Mutant, Node};
@@ -46,8 +45,6 @@ pub(super) struct Exchange {
     /// The offers that are left, the current one last, and the place up to which that is pulled.
     offers: Vec<Offer>,
     place: Option<u64>,
-    /// The place after the last key of the current offer that the other could not send.
-    after_gap: Option<u64>,
     /// Whether the other has answered a survey.
     pub has_offered: bool,
     coverage: Coverage,
@@ -82,7 +79,7 @@ enum Coverage {
     Whole,
 }
 
-/// Marks the view of offers that lack a late bundle. Release 4 takes it for another view.
+/// Marks the view of offers that lack a late bundle.
 fn late(view: u64) -> u64 {
     !view
 }
@@ -91,7 +88,6 @@ impl Exchange {
     fn forget_pull(&mut self) {
         self.place = None;
         self.pulled = None;
-        self.after_gap = None;
         self.late.clear();
     }
 
@@ -122,14 +118,6 @@ impl Exchange {
     fn end_offer(&mut self) -> Option<Offer> {
         self.forget_pull();
         self.offers.pop()
-    }
-
-    /// Ends an offer of which a key is missing, without a receipt and without its version vector.
-    fn fall_behind(&mut self) {
-        self.coverage = Coverage::Partial;
-        self.is_drained = false;
-        self.has_applied_writes = false;
-        self.end_offer();
     }
 }
 
@@ -403,26 +391,16 @@ impl Node {
         let Some(exchange) = self.exchanges.get_mut(&from) else { return };
         let is_awaited = exchange.question.take_if(|(number, _)| *number == pull).is_some();
         let Some(offer) = exchange.offers.last().filter(|_| is_awaited) else { return };
-        if page.is_none()
-            && exchange.place != exchange.after_gap
-            && let Some(place) = exchange.place
-            && place < self.settings.layout.partition_end(place)
-        {
-            // The other may only be unable to send the key at this place.
-            exchange.after_gap = Some(place + 1);
-            exchange.place = exchange.after_gap;
-            return self.fetch(from, out);
-        }
         let Some(page) = page.filter(|page| page.actor == offer.actor) else {
-            // The other has dropped its replica.
+            // The other has dropped its replica, or cannot read it.
             exchange.coverage = Coverage::Partial;
             exchange.end_offer();
             return self.fetch(from, out);
         };
         let Page { ref seen, ref ranges, next, .. } = page;
         let pulled = exchange.pulled.get_or_insert_with(|| seen.clone()).clone();
-        if pulled != *seen && !self.peers.get(&from).is_some_and(Peer::is_outdated) {
-            // The other has lost its snapshot. With an earlier program, a pull might never end.
+        if pulled != *seen {
+            // The other has lost its snapshot.
             exchange.forget_pull();
             return self.fetch(from, out);
         }
@@ -431,12 +409,10 @@ impl Node {
         let late = core::mem::take(&mut exchange.late).into_iter();
         let mut known = late.filter(|(_, dot)| pulled.contains(*dot)).map(|(place, _)| place);
         let missed = known.find(|place| !is_covered(place));
-        let has_gap = exchange.after_gap.is_some();
         self.note_answer(from, pull);
         let stop = self.merge_page(from, page, outlines, out);
         match [next, missed, stop.map(|it| it.place)].into_iter().flatten().min() {
             Some(place) => _ = self.exchanges.entry(from).and_modify(|it| it.place = Some(place)),
-            None if has_gap => _ = self.exchanges.entry(from).and_modify(Exchange::fall_behind),
             None => self.adopt(from, &pulled, out),
         }
         // Otherwise the end of the transfer, or the next tick, asks for that place again.

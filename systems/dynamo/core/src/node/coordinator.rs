@@ -16,12 +16,12 @@ use alloc::vec::Vec;
 use dynamo_types::{Change, VersionVector};
 use model::{NodeId, Out};
 
+use super::execution::check_answer;
 use super::interface::Reply;
 use super::members::START_TICKS;
 use super::message::Message;
 use super::operation::{Operation, Origin, Phase, Step, Turn};
 use super::queue::SLOW_TICKS;
-use super::unsendable::check_answer;
 use super::{Mutant, Node, is_retry, micros};
 use crate::key::Key;
 use crate::request::{Action, Answer, Consistency, Failure, Outcome, Quorum, Request};
@@ -424,7 +424,7 @@ impl Node {
         }
         let message = match &operation.phase {
             Phase::Writing { before, after, update, .. } => {
-                self.update_for(node, id, (*before, *after), update)
+                self.update_for(id, (*before, *after), update)
             }
             _ => {
                 self.excuse_read(node, id, operation, out);

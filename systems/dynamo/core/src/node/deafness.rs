@@ -37,7 +37,7 @@ impl Node {
             has_ended |= ended.is_some_and(Complaints::show_deafness);
             let is_silent = self.accrual.status(*node) != Some(Status::Alive);
             let is_connected = self.connected.as_ref().is_none_or(|all| all.contains(node));
-            if is_silent && is_connected && self.ticks >= START_TICKS && !peer.is_outdated() {
+            if is_silent && is_connected && self.ticks >= START_TICKS {
                 // Harmless to forget: it only makes the other avoid this node for a moment.
                 out.send(*node, Message::Unheard);
             }

@@ -19,6 +19,9 @@ use crate::store::{BundledWrite, Record, Replica, State, Update};
 /// The most bytes of the replies to one request. A message has at most 64 MiB.
 const MAX_ANSWER_BYTES: usize = 48 << 20;
 
+/// The most bytes of the siblings in one message.
+const MAX_SIBLING_BYTES: usize = 63 << 20;
+
 /// The most that one write adds to an oversized key, with its markers. Its removals take at most
 /// one bit for each version, so its record fits into the 64 MiB of a frame.
 const MAX_ADDED_BYTES: usize = MAX_KEY_BYTES + (4 << 20);
@@ -162,7 +165,6 @@ impl Node {
         let is_full = self.is_full();
         let knowledge =
             Knowledge { knows_key, is_majority: *is_majority, may_miss_writes: !self.is_drained() };
-        let writes_flags = self.writes_flags();
         let outage = self.outage(operation, out);
         if self.may_lose_increment(operation, outage) {
             return Err(Failure::Unavailable);
@@ -173,13 +175,10 @@ impl Node {
         let mut runner = self.writing_runner(operation, outage);
         self.make_dirty(key, out);
         let oversized = self.store.oversized(key);
-        let large_bytes = self.allows_large_keys().then_some(self.settings.part_bytes);
-        let may_overflow = large_bytes.is_some() && oversized.is_some();
+        let may_overflow = oversized.is_some();
         let (result, update) = self.store.write_stamped(key, stamp, micros(out) / 1_000, |edit| {
             let before = edit.object().digest();
-            if let Some(bytes) = large_bytes {
-                edit.enable_large_keys(bytes);
-            }
+            edit.enable_large_keys(self.settings.part_bytes);
             let answer = check_growth(action, edit, is_full).and_then(|()| {
                 if edit.object().is_void(tag) {
                     return Err(Failure::Unknown);
@@ -187,9 +186,7 @@ impl Node {
                 if edit.object().has_markers_to_apply() && self.swept.insert(key.clone()) {
                     edit.apply_outage_markers();
                 }
-                if writes_flags {
-                    edit.enable_flags(*is_majority);
-                }
+                edit.enable_flags(*is_majority);
                 outage.enable_markers(edit, knows_key);
                 if keeps_order {
                     check_room_for_subtotals(action, edit)?;
@@ -332,6 +329,16 @@ pub(super) fn visible(
     }
     edit.remove_expired();
     object
+}
+
+/// Refuses siblings that do not fit into the message to their origin.
+pub(super) fn check_answer(answer: Answer) -> Outcome {
+    if let Answer::Siblings(values, _) = &answer
+        && values.iter().map(Bytes::len).sum::<usize>() > MAX_SIBLING_BYTES
+    {
+        return Err(Failure::TooLarge);
+    }
+    Ok(answer)
 }
 
 /// Returns whether a key is a large hash with views. Those outlast the outage, and a sweep reads

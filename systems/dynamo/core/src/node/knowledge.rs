@@ -186,7 +186,6 @@ impl Node {
         let (_, write) = self.quorums(request.consistency);
         primaries.min(self.reachable_primaries(request)).min(write) >= self.majority()
             && request.consistency.quorum != Quorum::Linearizable
-            && self.writes_flags()
             && !self.is(Mutant::CountsStandIns)
     }
 
@@ -201,11 +200,6 @@ impl Node {
             && request.action.is_plain_set()
             && !primaries.iter().any(is_awaited)
             && !self.is_on_enough_primaries(operation)
-    }
-
-    /// Returns whether versions get flags. An earlier program would not recognise their tags.
-    pub(super) fn writes_flags(&self) -> bool {
-        self.peers.values().all(|peer| !peer.is_outdated())
     }
 
     /// Returns whether most founders have answered, and the others seem never to have started.

@@ -39,18 +39,15 @@ pub(super) struct Listing {
 }
 
 impl Node {
-    /// Returns whether a listing has its outcome without probes. Earlier programs answer none.
+    /// Returns whether a listing has its outcome without probes.
     pub(super) fn lists_alone(&self, request: &Request) -> bool {
         !self.is_current(self.partition(request.place()), request.consistency)
-            || self.peers.values().any(|peer| peer.is_reachable && !peer.is_current())
             || self.is(Mutant::ListsEarly)
     }
 
     /// Sends a probe. It follows the earlier changes, so that the roots are usually equal.
     pub(super) fn probe(&self, operation: u64, place: u64, node: NodeId, out: &mut Out<Self>) {
-        if let Some(replica) = self.store.replica(place)
-            && self.runs_current(node)
-        {
+        if let Some(replica) = self.store.replica(place) {
             let partition = self.partition(place);
             out.send_durable(node, Message::Probe { operation, partition, root: replica.root() });
         }

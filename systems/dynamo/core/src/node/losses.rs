@@ -68,8 +68,7 @@ impl Node {
     /// Returns whether a node has no whole copy of any partition, or has not reported one yet.
     fn may_be_empty(&self, node: NodeId) -> bool {
         match self.peers.get(&node) {
-            // An earlier program reports nothing.
-            Some(peer) => peer.is_current() && peer.copies.is_empty(),
+            Some(peer) => peer.copies.is_empty(),
             None => self.copies().next().is_none(),
         }
     }

@@ -37,13 +37,6 @@ pub(super) const START_TICKS: u64 = 10;
 /// The ticks for which a node that has left waits for the last active members to confirm that.
 const FAREWELL_TICKS: u64 = 300;
 
-/// The high bits of the number of a start, by which a node announces that it is not of release 3.
-/// That release clears the first two, and draws the others at random.
-const ANNOUNCEMENT: u64 = (0b11111 << 24 | 0x5a_c396) << 35;
-
-/// The bits of the number of a start that are random.
-const RANDOM_BITS: u64 = (1 << 35) - 1;
-
 /// What a node has heard from another member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Peer {
@@ -63,8 +56,6 @@ pub(super) struct Peer {
     pub is_fresh: bool,
     /// The number of the last question at the time when a long message put its writes in doubt.
     pub doubted_at: Option<u64>,
-    /// The program that has sent its last heartbeat, if there was one.
-    pub release: Option<Release>,
     /// The partitions of which it has reported a whole copy during this outage.
     pub copies: Vec<Partition>,
     /// The tick at which it has first said that this node is removed.
@@ -75,37 +66,6 @@ impl Peer {
     pub fn is_stopping(&self) -> bool {
         self.stopping_boot.is_some() && self.stopping_boot == self.boot
     }
-
-    /// Returns whether it is known to understand all messages. Release 4 ignores `Stopping`.
-    pub fn is_current(&self) -> bool {
-        self.release == Some(Release::Current)
-    }
-
-    /// Returns whether it is known to run release 3. Before its first heartbeat, it is neither.
-    pub fn is_outdated(&self) -> bool {
-        self.release == Some(Release::Third)
-    }
-}
-
-/// What a member's program understands.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Release {
-    /// It has format 1, and knows no probes, transfers, channels or shorthand in changes.
-    Third,
-    /// It is release 4, or a later one.
-    Current,
-}
-
-impl Release {
-    /// Returns what the number of a start announces.
-    pub fn of(boot: u64) -> Release {
-        if boot & !RANDOM_BITS == ANNOUNCEMENT { Release::Current } else { Release::Third }
-    }
-}
-
-/// Returns a number for this node's start.
-pub(super) fn announce(random: u64) -> u64 {
-    ANNOUNCEMENT | random & RANDOM_BITS
 }
 
 /// Returns the failure detectors of a node.
@@ -162,9 +122,7 @@ impl Node {
     pub(super) fn send_met(&self, to: NodeId, out: &mut Out<Self>) {
         let others = self.peers.keys().copied().filter(|node| *node != to);
         let met = Vec::from_iter(others.filter(|node| self.store.has_met(*node)));
-        let understands =
-            self.peers.get(&to).is_some_and(|it| it.boot.is_some() && it.is_current());
-        if understands && !met.is_empty() {
+        if !met.is_empty() {
             out.send(to, Message::Met(met));
         }
     }
@@ -179,16 +137,6 @@ impl Node {
     pub(super) fn has_just_heard(&self, node: NodeId, out: &Out<Self>) -> bool {
         let clock = self.peers.get(&node).and_then(|peer| peer.clock);
         clock.is_some_and(|it| it.age(out.now()) <= self.settings.tick)
-    }
-
-    /// Returns whether a member is known to understand all messages.
-    pub(super) fn runs_current(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(Peer::is_current)
-    }
-
-    /// Returns whether a member is known to run release 3.
-    pub(super) fn runs_outdated(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(Peer::is_outdated)
     }
 
     /// Returns what SWIM says about a node.
@@ -209,7 +157,6 @@ impl Node {
         let has_returned = !peer.is_reachable || peer.boot != Some(boot);
         peer.boot = Some(boot);
         peer.view = Some(view);
-        peer.release = Some(Release::of(boot));
         if has_returned {
             peer.copies.clear();
         }

@@ -69,7 +69,7 @@ pub enum Message {
     Offers { round: u64, view: u64, offers: Vec<Offer> },
     /// Asks for the keys from a place on, in the leaves that lack these digests.
     Pull { pull: u64, from: u64, digests: Vec<u64> },
-    /// The answer, unless the sender no longer has a replica, or cannot send a key.
+    /// The answer, unless the sender no longer has a replica, or cannot read it.
     Page { pull: u64, page: Option<Box<Page>> },
     /// These members have run. It precedes the answer of an incomplete replica to a check.
     Met(Vec<NodeId>),
@@ -97,7 +97,7 @@ pub enum Message {
     Released { boot: u64 },
     /// The stance of a sender whose disk is or was slow. `Released` answers that it yields.
     Stance(Stance),
-    /// The answer to the stance that it coordinates.
+    /// The answer to the stance that it coordinates. Only a node of release 5 waits for it.
     Understood,
     /// The sender misses the receiver's heartbeats.
     Unheard,

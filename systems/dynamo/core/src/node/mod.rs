@@ -54,6 +54,7 @@ mod origin;
 mod outage;
 mod pacing;
 mod pages;
+mod previous_release;
 mod process;
 mod publishing;
 mod queue;
@@ -67,7 +68,6 @@ mod slowness;
 mod stopping;
 mod transfers;
 mod unfinished;
-mod unsendable;
 mod usage;
 
 use alloc::boxed::Box;
@@ -91,7 +91,6 @@ use crate::store::{Header, Record, Store};
 pub use bundles::{BundleMessage, Verdict};
 pub use checks::Mutant;
 pub use interface::{Call, Census, Holding, Overview, Repairs, Reply};
-pub(crate) use members::Release;
 pub use message::{Forward, Message, Offer, Page, Timer};
 pub use protocols_detector::Status;
 pub use scripts::{Ending, Engine, Host};
@@ -261,8 +260,6 @@ pub struct Node {
     swept: BTreeSet<Key>,
     transfers: transfers::Transfers,
     remains: Remains,
-    /// The keys that are too large for an earlier program, each with the tick of its last pull.
-    unsendable: BTreeMap<Key, u64>,
     /// The repairs that may be in flight.
     sent_repairs: BTreeMap<(NodeId, Key), replicas::SentRepair>,
     /// The bytes of its hints at the last tick, and those saved in this step.
@@ -327,7 +324,6 @@ impl Node {
             swept: BTreeSet::new(),
             transfers: transfers::Transfers::default(),
             remains: Remains::default(),
-            unsendable: BTreeMap::new(),
             sent_repairs: BTreeMap::new(),
             hint_bytes: 0,
             saved_bytes: 0,

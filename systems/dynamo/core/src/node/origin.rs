@@ -365,8 +365,6 @@ impl Node {
         let is_local = attempt.request.as_ref().is_some_and(|it| self.reads_alone(it));
         let list = self.preference(self.partition(place));
         let list = is_local.then_some(self.me).into_iter().chain(list);
-        // A program of format 1 or 2 would take a fence for an unknown command.
-        let list = list.filter(|node| attempt.fenced.is_empty() || !self.runs_outdated(*node));
         let Some(node) = list.into_iter().find(|it| self.can_reach(*it) && !has_refused(*it))
         else {
             if failure == Failure::Incomplete && self.ticks - attempt.began < OPERATION_TICKS {

@@ -94,9 +94,7 @@ impl Node {
             || operation.asked.iter().any(|(_, vote)| vote.is_none());
         let mut outage =
             Outage { is_possible: is_contested || !self.is_drained(), ..Outage::default() };
-        if !self.writes_flags()
-            || matches!(self.mutant, Some(Mutant::NoFences | Mutant::NoTombstones))
-        {
+        if matches!(self.mutant, Some(Mutant::NoFences | Mutant::NoTombstones)) {
             return outage;
         }
         if operation.origin.is_none() {

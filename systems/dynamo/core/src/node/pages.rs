@@ -11,7 +11,6 @@ use model::{NodeId, Out};
 
 use super::message::{Message, Page};
 use super::transfers::{Outline, Transfer};
-use super::unsendable::{is_unsendable, warning};
 use super::{Mutant, Node};
 use crate::key::Key;
 use crate::store::{Resident, Slot, Snapshot, State};
@@ -44,18 +43,14 @@ impl Node {
 
     /// Sends a page of a snapshot whose leaves have all keys of that page.
     pub(super) fn send_page(
-        &mut self,
+        &self,
         request: &Pull,
         snapshot: Option<&Snapshot>,
         out: &mut Out<Self>,
     ) {
         let (to, pull) = (request.by, request.number);
-        let message = match snapshot.and_then(|snapshot| self.page(request, snapshot, out)) {
+        let message = match snapshot.map(|snapshot| self.page(request, snapshot)) {
             Some((page, outlines)) if !outlines.is_empty() => {
-                if !self.runs_current(to) {
-                    // The pull is repeated, and a heartbeat has shown the program by then.
-                    return;
-                }
                 Transfer::Page { pull, page, outlines }.into()
             }
             other => Message::Page { pull, page: other.map(|(page, _)| Box::new(page)) },
@@ -91,7 +86,7 @@ impl Node {
             self.store.use_key(&state.key);
             let is_settled = state.context.is_empty();
             state.context.join(&seen);
-            if self.needs_transfer(from, &state) {
+            if self.needs_transfer(&state) {
                 self.begin_transfer(from, state.key, true, out);
                 return Some(Stop { place, is_waiting: true });
             }
@@ -141,14 +136,12 @@ impl Node {
     }
 
     /// Returns the keys from a place on, in the leaves whose digests differ from the given ones.
-    /// A large key ends a page. For an earlier program, a page ends before a key that cannot be
-    /// sent, and no page begins with one.
+    /// A large key ends a page.
     fn page(
-        &mut self,
-        &Pull { by: to, from, ref digests, .. }: &Pull,
+        &self,
+        &Pull { from, ref digests, .. }: &Pull,
         snapshot: &Snapshot,
-        out: &mut Out<Self>,
-    ) -> Option<(Page, Vec<Outline>)> {
+    ) -> (Page, Vec<Outline>) {
         let layout = self.settings.layout;
         let (actor, seen) = (snapshot.header.actor, snapshot.header.seen.clone());
         let mut page =
@@ -166,18 +159,9 @@ impl Node {
                         break;
                     }
                     let (key, context) = (slot.key.clone(), slot.extra.clone());
-                    if self.is_large(&slot.object) && !self.runs_outdated(to) {
+                    if self.is_large(&slot.object) {
                         outlines.push(Outline { key, digest: slot.object.digest(), context });
                         bytes += self.settings.page_bytes;
-                    } else if is_unsendable(&slot.object) {
-                        if self.unsendable.insert(key, self.ticks).is_none() {
-                            out.indicate(warning(&slot.key));
-                        }
-                        if place > first {
-                            page.ranges.push((first, place - 1));
-                        }
-                        page.next = Some(place);
-                        return (place > from).then_some((page, Vec::new()));
                     } else {
                         bytes += bytes_in_page(&slot);
                         page.states.push(State { key, entries: slot.object.entries(), context });
@@ -190,7 +174,7 @@ impl Node {
             }
             page.next = (last < layout.partition_end(from)).then(|| last + 1);
         }
-        Some((page, outlines))
+        (page, outlines)
     }
 }
 

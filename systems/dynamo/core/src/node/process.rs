@@ -8,13 +8,11 @@ use dynamo_types::VersionVector;
 use model::{NodeId, Out, Process};
 use served::{Connection, Exit, Input, Output};
 
-use super::bundles::BUNDLE_GREETING;
 use super::clock::ClockReading;
-use super::files::GREETING;
 use super::interface::{Call, Reply};
-use super::members::announce;
 use super::message::{Message, Timer};
 use super::pages::Pull;
+use super::previous_release::boot_number;
 use super::{Node, random};
 use crate::channels::Relay;
 use crate::key::Partition;
@@ -39,7 +37,7 @@ impl Process for Node {
     fn start(&mut self, out: &mut Out<Self>) {
         // With 59 bits at first, a tag leaves room for the flags of a version.
         self.last_number = random(out) >> 3;
-        self.boot = announce(self.last_number);
+        self.boot = boot_number(self.last_number);
         self.relay = Relay::new(self.me, self.boot);
         self.save(Record::Format11, out);
         self.start_bundles();
@@ -108,7 +106,6 @@ impl Process for Node {
                 self.tick_pace(out);
                 self.tick_replicas();
                 self.tick_transfers(out);
-                self.tick_unsendable();
                 self.tick_remains();
                 self.script_time = Duration::ZERO;
                 self.tick_files(out);
@@ -168,7 +165,9 @@ impl Node {
                 self.note_difference(operation, from, out);
             }
             Message::Probe { operation, partition, root } => {
-                self.answer_probe_or_greeting(from, operation, partition, root, out);
+                if !self.answer_greeting(from, partition, out) {
+                    self.answer_probe(from, operation, partition, root, out);
+                }
             }
             Message::Probed { operation, view, offer } => {
                 self.take_probe(operation, from, view, offer.as_deref(), out);
@@ -205,22 +204,7 @@ impl Node {
             Message::Released { boot } => self.note_release(from, boot),
             Message::Stance(stance) => self.note_stance(from, stance, out),
             Message::Unheard => self.note_complaint(from, out),
-            Message::Understood => self.pace.note_understanding(from),
-        }
-    }
-
-    fn answer_probe_or_greeting(
-        &mut self,
-        from: NodeId,
-        operation: u64,
-        partition: Partition,
-        root: u64,
-        out: &mut Out<Self>,
-    ) {
-        match partition {
-            GREETING => self.answer_greeting(from, out),
-            BUNDLE_GREETING => self.answer_bundle_greeting(from, out),
-            _ => self.answer_probe(from, operation, partition, root, out),
+            Message::Understood => {}
         }
     }
 

@@ -14,9 +14,10 @@ impl Node {
     /// Runs a handler of the relay, and carries out its effects.
     pub(super) fn with_relay(&mut self, out: &mut Out<Self>, run: impl FnOnce(&mut Relay)) {
         // A suspicion alone closes no subscriber: a session notices by itself what it has lost.
-        let peers = self.peers.iter().filter(|(node, peer)| {
-            peer.is_current() && (peer.is_reachable || self.relay.has_session(**node))
-        });
+        let peers = self
+            .peers
+            .iter()
+            .filter(|(node, peer)| peer.is_reachable || self.relay.has_session(**node));
         let starts = peers.filter_map(|(node, peer)| Some((*node, peer.boot?)));
         self.relay.follow(starts.collect());
         run(&mut self.relay);

@@ -68,8 +68,7 @@ impl Node {
             self.peers.values_mut().for_each(|peer| peer.copies.clear());
         } else if self.ticks.is_multiple_of(REPORT_TICKS) {
             let copies = Vec::from_iter(self.copies());
-            for (node, _) in self.peers.iter().filter(|(_, it)| it.is_reachable && it.is_current())
-            {
+            for (node, _) in self.peers.iter().filter(|(_, it)| it.is_reachable) {
                 out.send_durable(*node, Message::Copies(copies.clone()));
             }
         }
@@ -85,17 +84,11 @@ impl Node {
 
     /// Returns whether each partition has a whole copy at a node that can be reached.
     fn reaches_all_copies(&self) -> bool {
-        let partitions = || self.settings.layout.partitions();
         let mut copies = BTreeSet::from_iter(self.copies());
-        for (node, peer) in self.peers.iter().filter(|(_, peer)| peer.is_reachable) {
-            if peer.is_current() {
-                copies.extend(&peer.copies);
-            } else {
-                // An earlier program reports nothing.
-                copies.extend(partitions().filter(|it| self.ring.is_primary(*node, *it)));
-            }
+        for peer in self.peers.values().filter(|peer| peer.is_reachable) {
+            copies.extend(&peer.copies);
         }
-        partitions().all(|partition| copies.contains(&partition))
+        self.settings.layout.partitions().all(|partition| copies.contains(&partition))
     }
 
     /// Returns whether a member has a partition of which no primary can be reached.

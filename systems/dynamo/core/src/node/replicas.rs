@@ -13,7 +13,6 @@ use model::{NodeId, Out};
 
 use super::message::Message;
 use super::transfers::{Outline, Transfer};
-use super::unsendable::is_unsendable;
 use super::{Mutant, Node};
 use crate::key::{Key, Partition};
 use crate::store::{Replica, State, Update, change_bytes};
@@ -69,18 +68,15 @@ impl Node {
         self.send_after_repair(from, &key, self.warn_of_rival(from, &key, answer), out);
     }
 
-    /// Returns the message that asks a node to store a change. If that node cannot take the change,
-    /// the message has an empty one, which fits only the result. The node then gets a repair.
+    /// Returns the message that asks a node to store a change. If the change is too large, the
+    /// message has an empty one, which fits only the result. The node then gets a repair.
     pub(super) fn update_for(
         &self,
-        to: NodeId,
         operation: u64,
         (before, after): (u64, Option<u64>),
         update: &Arc<Update>,
     ) -> Message {
-        if change_bytes(&update.change) <= MAX_CHANGE_PARTS * self.settings.part_bytes
-            && (!update.change.has_shorthand() || self.runs_current(to))
-        {
+        if change_bytes(&update.change) <= MAX_CHANGE_PARTS * self.settings.part_bytes {
             return Message::Update { operation, before, after, update: update.clone() };
         }
         let key = update.key.clone();
@@ -126,9 +122,6 @@ impl Node {
             let (key, change, context) = (key.clone(), Change::default(), VersionVector::default());
             self.absorb(Update { key, dot: *dot, change, context }.into(), None, out);
         }
-        if self.cannot_warn_yet(from) {
-            return;
-        }
         match self.is(Mutant::AcknowledgesEarly) {
             true => out.send(from, answer),
             false => out.send_durable(from, answer),
@@ -142,7 +135,7 @@ impl Node {
             let State { key, entries: added, context } = state;
             let change = Change { removed: Vec::new(), added };
             self.absorb(Update { key, dot: None, change, context }.into(), None, out);
-        } else if self.needs_transfer(from, &state) {
+        } else if self.needs_transfer(&state) {
             self.begin_transfer(from, state.key, false, out);
         } else if let Some(update) = self.merger(state) {
             self.repairs.by_requests += u64::from(!update.change.is_empty());
@@ -168,18 +161,9 @@ impl Node {
             return;
         }
         let (object, context) = self.store.get(key);
-        if let Some(object) = object.filter(|it| self.is_large(it))
-            && !self.runs_outdated(to)
-        {
-            // Before its first heartbeat, nothing says whether the node can read an outline.
-            if self.runs_current(to) {
-                let outline = Outline { key: key.clone(), digest: object.digest(), context };
-                out.send_durable(to, Transfer::Outline(outline).into());
-            }
-            return;
-        }
-        if object.is_some_and(|it| is_unsendable(it)) {
-            return;
+        if let Some(object) = object.filter(|it| self.is_large(it)) {
+            let outline = Outline { key: key.clone(), digest: object.digest(), context };
+            return out.send_durable(to, Transfer::Outline(outline).into());
         }
         let is_large = object.is_some_and(|it| it.bytes() > self.settings.page_bytes);
         let (state, ticks) =

@@ -76,7 +76,7 @@ impl Node {
             self.may_have_missed_rivals(ticks)
                 || (self.has_rival_read(key, ticks) && self.is_first_primary(to, key))
         };
-        if !needs_warning(MEMORY_TICKS) || !self.runs_current(to) {
+        if !needs_warning(MEMORY_TICKS) {
             answer
         } else if needs_warning(RIVAL_TICKS) {
             Message::BesideRival(Box::new(answer))
@@ -85,13 +85,6 @@ impl Node {
         } else {
             answer
         }
-    }
-
-    /// Returns whether an acknowledgement must wait for a heartbeat, which shows whether the
-    /// coordinator's program can read a warning.
-    pub(super) fn cannot_warn_yet(&self, coordinator: NodeId) -> bool {
-        self.may_have_missed_rivals(MEMORY_TICKS)
-            && self.peers.get(&coordinator).is_some_and(|peer| peer.clock.is_none())
     }
 
     /// Returns whether an answer is that to a slow reset which expects no rival.

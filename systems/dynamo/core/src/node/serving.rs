@@ -114,8 +114,6 @@ impl Node {
             && self.exchanges.keys().all(|node| self.can_reach(*node));
         if !self.reaches_write_quorum() {
             Some("this node reaches fewer than W members")
-        } else if !self.unsendable.is_empty() {
-            Some("a key is too large for an earlier release: see the warning `oversized`")
         } else if self.engine.is_stuck() {
             Some("this node cannot write its data files: see the warning `files`")
         } else if is_filling && !(is_handover && self.has_caught_up) {

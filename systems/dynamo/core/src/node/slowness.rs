@@ -4,10 +4,9 @@
 //! comes last among the primaries of its keys. It still stores every write, and still coordinates
 //! if no other primary can be reached.
 //!
-//! It first asks whether its peers understand that, because an earlier release would go on using
-//! it. It then *yields*: as before a stop, the origins park their requests for its keys, and
-//! release it once they have the results of their writes. Otherwise the next coordinator would miss
-//! the writes that wait for the slow disk, and two clients could get the same lock.
+//! It first *yields*: as before a stop, the origins park their requests for its keys, and release
+//! it once they have the results of their writes. Otherwise the next coordinator would miss the
+//! writes that wait for the slow disk, and two clients could get the same lock.
 //!
 //! It takes its keys back without that, as a node does after a restart.
 
@@ -43,9 +42,6 @@ pub(super) enum Pace {
     /// Its disk is not slow.
     #[default]
     Usual,
-    Asking {
-        understood_by: BTreeSet<NodeId>,
-    },
     Yielding {
         deadline: u64,
         released_by: BTreeSet<NodeId>,
@@ -70,30 +66,21 @@ impl Node {
     fn review_pace(&mut self, out: &mut Out<Self>) {
         match (self.is_disk_slow || self.engine.is_stuck(), &self.pace) {
             (true, Pace::Usual) => {
-                self.set_pace(Pace::Asking { understood_by: BTreeSet::new() }, out);
+                let deadline = self.ticks + YIELD_TICKS;
+                self.set_pace(Pace::Yielding { deadline, released_by: BTreeSet::new() }, out);
             }
             (true, _) | (false, Pace::Usual) => {}
             (false, _) => self.set_pace(Pace::Usual, out),
         }
     }
 
-    /// Takes the next step back, once all reachable peers have answered.
+    /// Steps back once all reachable peers have released this node.
     pub(super) fn advance_pace(&mut self, out: &mut Out<Self>) {
-        let has_all = |nodes: &BTreeSet<NodeId>| {
-            self.peers.keys().all(|node| nodes.contains(node) || !self.can_reach(*node))
-        };
-        match &self.pace {
-            Pace::Asking { understood_by } if has_all(understood_by) => {
-                let deadline = self.ticks + YIELD_TICKS;
-                self.set_pace(Pace::Yielding { deadline, released_by: BTreeSet::new() }, out);
-            }
-            Pace::Yielding { deadline, released_by }
-                if self.ticks >= *deadline
-                    || (has_all(released_by) && !self.awaits_write(|node| node == self.me)) =>
-            {
-                self.set_pace(Pace::SteppedBack, out);
-            }
-            _ => {}
+        let Pace::Yielding { deadline, released_by } = &self.pace else { return };
+        let is_released =
+            self.peers.keys().all(|node| released_by.contains(node) || !self.can_reach(*node));
+        if self.ticks >= *deadline || (is_released && !self.awaits_write(|node| node == self.me)) {
+            self.set_pace(Pace::SteppedBack, out);
         }
     }
 
@@ -112,7 +99,7 @@ impl Node {
         peer.announcement = Some(Announcement { stance, expires_at });
         self.stops.set_asker(from, stance == Stance::Yields || peer.is_stopping());
         if stance == Stance::Coordinates {
-            // Harmless to forget: the question is repeated.
+            // A node of release 5 yields only after this. Harmless to forget: it asks again.
             out.send(from, Message::Understood);
         }
         self.resume_parked(out);
@@ -137,7 +124,7 @@ impl Node {
     pub(super) fn stance(&self, node: NodeId) -> Stance {
         if node == self.me {
             return match self.pace {
-                Pace::Usual | Pace::Asking { .. } => Stance::Coordinates,
+                Pace::Usual => Stance::Coordinates,
                 Pace::Yielding { .. } => Stance::Yields,
                 Pace::SteppedBack => Stance::StepsBack,
             };
@@ -155,8 +142,7 @@ impl Node {
     }
 
     fn announce_stance(&self, out: &mut Out<Self>) {
-        let may_read = |node: &NodeId| self.can_reach(*node) && self.runs_current(*node);
-        for node in self.peers.keys().copied().filter(may_read) {
+        for node in self.peers.keys().copied().filter(|node| self.can_reach(*node)) {
             // Harmless to forget: the announcement expires.
             out.send(node, Message::Stance(self.stance(self.me)));
         }
@@ -164,12 +150,6 @@ impl Node {
 }
 
 impl Pace {
-    pub fn note_understanding(&mut self, from: NodeId) {
-        if let Pace::Asking { understood_by } = self {
-            understood_by.insert(from);
-        }
-    }
-
     pub fn note_release(&mut self, from: NodeId) {
         if let Pace::Yielding { released_by, .. } = self {
             released_by.insert(from);

@@ -22,8 +22,7 @@ use super::queue::SLOW_TICKS;
 use super::slowness::Stance;
 use crate::request::{Failure, Request};
 
-/// The ticks after which a node exits without a release. An earlier version sends none. The
-/// platform ends a stop after about five.
+/// The ticks after which a node exits without a release. The platform ends a stop after about five.
 const STOP_TICKS: u64 = 4;
 
 /// The stop of this node, and the requests that wait for the stops of others.
@@ -153,9 +152,7 @@ impl Node {
     fn unreleasing(&self) -> impl Iterator<Item = NodeId> {
         self.peers.keys().copied().filter(|node| {
             let is_pending = |stop: &Stop| !stop.released_by.contains(node);
-            self.stops.own.as_ref().is_some_and(is_pending)
-                && self.can_reach(*node)
-                && self.runs_current(*node)
+            self.stops.own.as_ref().is_some_and(is_pending) && self.can_reach(*node)
         })
     }
 }

@@ -155,16 +155,6 @@ fn a_node_that_resumes_does_not_execute_the_write_of_its_own_client() {
 }
 
 #[test]
-fn a_node_of_format_1_does_not_coordinate_a_fence() {
-    let mut cluster = Cluster::new(3, Settings::default(), None);
-    let primaries = cluster.preference("k");
-    cluster.of_release_3 = vec![primaries[1]];
-    cluster.paused = Some(primaries[0]);
-    assert_eq!(cluster.ask(primaries[2], USUAL, "sadd k a"), "Err(Unknown)");
-    assert!(cluster.stores(primaries[1], "k") && cluster.stores(primaries[2], "k"));
-}
-
-#[test]
 fn a_write_without_a_fence_stays_removed_if_the_removal_is_repeated_and_abandoned() {
     for removal in ["del k", "srem k x"] {
         let mut cluster = Cluster::new(3, Settings::default(), None);

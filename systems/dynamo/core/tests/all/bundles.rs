@@ -20,10 +20,9 @@ pub const OTHERS: [NodeId; 2] = [RIVAL, THIRD];
 /// The milliseconds until the origin stages a bundle: two rounds.
 pub const STAGED: u64 = 4;
 
-/// Returns three nodes, one of which has greeted the others.
-pub fn greeted(mutant: Option<Mutant>) -> Cluster {
+/// Returns three nodes between two ticks, so that no message is in flight.
+pub fn three_nodes(mutant: Option<Mutant>) -> Cluster {
     let mut cluster = Cluster::new(3, Settings::default(), mutant);
-    assert_eq!(set_all(&mut cluster, &["a", "b"], "0"), Stored(0));
     cluster.run(10);
     cluster
 }
@@ -102,7 +101,7 @@ pub fn get(cluster: &mut Cluster, name: &str) -> String {
 
 #[test]
 fn a_hundred_sets_take_three_rounds_twelve_messages_and_four_frames() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let names = Vec::from_iter((0..100).map(|number| format!("k{number}")));
     let names = Vec::from_iter(names.iter().map(String::as_str));
     for value in ["new", "replaced"] {
@@ -130,7 +129,7 @@ fn a_hundred_sets_take_three_rounds_twelve_messages_and_four_frames() {
 /// Lets a replica increment a key of a bundle after a fault, while the watch at the other one is
 /// late. Returns the reply to the increment, and the final value.
 fn race_late_watch(mutant: Option<Mutant>, first: NodeId, fault: fn(&mut Cluster)) -> [String; 2] {
-    let mut cluster = greeted(mutant);
+    let mut cluster = three_nodes(mutant);
     let name = key_at(&cluster, &[first]);
     assert_eq!(cluster.ask(ORIGIN, USUAL, &format!("set {name} 10")), "OK");
     // An increment undoes only a reset with an earlier stamp.
@@ -175,7 +174,7 @@ fn an_increment_after_a_reset_or_a_restart_does_not_undo_an_acknowledged_set() {
 #[test]
 fn a_replica_refuses_a_bundle_whose_key_was_read_for_a_write() {
     for (mutant, expected) in [(None, Stored(0)), (Some(Mutant::IgnoresChecks), Stored(2))] {
-        let mut cluster = greeted(mutant);
+        let mut cluster = three_nodes(mutant);
         let name = key_at(&cluster, &OTHERS);
         let call = stage(&mut cluster, &[&name, "other"], "1");
         let rival = cluster.send(RIVAL, USUAL, &format!("setnx {name} 2"));
@@ -190,7 +189,7 @@ fn a_replica_refuses_a_bundle_whose_key_was_read_for_a_write() {
 /// Each link holds its messages at random times. A node that is slow but not suspected is no fault.
 #[test]
 fn on_slow_links_a_bundle_and_a_rival_have_a_serial_order() {
-    let mut start = greeted(None);
+    let mut start = three_nodes(None);
     let names = [[ORIGIN, THIRD], [RIVAL, ORIGIN], OTHERS].map(|nodes| key_at(&start, &nodes));
     names.iter().for_each(|name| _ = start.ask(ORIGIN, USUAL, &format!("set {name} a")));
     start.run(5);
@@ -239,7 +238,7 @@ fn an_origin_in_doubt_does_not_vote_even_after_a_restart() {
     ];
     for restart in restarts {
         for (mutant, expected) in [(None, "1"), (Some(Mutant::VotesInDoubt), "nil")] {
-            let mut cluster = greeted(mutant);
+            let mut cluster = three_nodes(mutant);
             let earlier = key_at(&cluster, &[RIVAL, ORIGIN]);
             let later = key_at(&cluster, &[THIRD, ORIGIN]);
             stage(&mut cluster, &[&earlier, &later], "1");
@@ -264,7 +263,7 @@ fn an_origin_in_doubt_does_not_vote_even_after_a_restart() {
 #[test]
 fn a_listing_waits_for_an_origin_in_doubt() {
     for nodes in [[ORIGIN, THIRD], [RIVAL, ORIGIN]] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         let name = key_at(&cluster, &nodes);
         cluster.delay = |message| Some(if is_store(message) { 50 } else { 1 });
         let call = offer(&mut cluster, &[&name], "1");
@@ -281,7 +280,7 @@ fn a_listing_waits_for_an_origin_in_doubt() {
 #[test]
 fn a_bundle_succeeds_at_once_although_a_replica_reads_its_key_and_crashes() {
     for nodes in [[RIVAL, THIRD], [RIVAL, ORIGIN], [THIRD, ORIGIN]] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         let name = key_at(&cluster, &nodes);
         let call = stage(&mut cluster, &[&name, "other"], "1");
         cluster.send(RIVAL, USUAL, &format!("get {name}"));
@@ -297,7 +296,7 @@ fn a_bundle_succeeds_at_once_although_a_replica_reads_its_key_and_crashes() {
 
 #[test]
 fn a_bundle_is_forced_soon_if_one_replica_refuses_it_and_the_other_is_lost() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let name = key_at(&cluster, &OTHERS);
     let call = stage(&mut cluster, &[&name, "other"], "1");
     cluster.run(1);
@@ -316,7 +315,7 @@ fn a_bundle_is_forced_soon_if_one_replica_refuses_it_and_the_other_is_lost() {
 
 #[test]
 fn a_slow_link_delays_no_other_client_and_soon_ends_the_offers() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let name = key_at(&cluster, &[RIVAL, ORIGIN]);
     cluster.held_links = vec![[ORIGIN, THIRD]];
     let call = offer(&mut cluster, &[&name, "other"], "1");
@@ -333,7 +332,7 @@ fn a_slow_link_delays_no_other_client_and_soon_ends_the_offers() {
 
 #[test]
 fn a_later_write_at_the_origin_follows_a_slow_bundle_and_succeeds() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let name = key_at(&cluster, &OTHERS);
     let call = stage(&mut cluster, &[&name, "other"], "earlier");
     let later = cluster.send(ORIGIN, USUAL, &format!("set {name} later"));
@@ -347,7 +346,7 @@ fn a_later_write_at_the_origin_follows_a_slow_bundle_and_succeeds() {
 
 #[test]
 fn a_later_write_at_the_origin_ends_a_bundle_that_is_not_staged() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let name = key_at(&cluster, &OTHERS);
     cluster.delay = |message| Some(if matches!(message, Message::Bundle(_)) { 20 } else { 1 });
     let call = offer(&mut cluster, &["other", &name], "earlier");
@@ -360,7 +359,7 @@ fn a_later_write_at_the_origin_ends_a_bundle_that_is_not_staged() {
 #[test]
 fn a_stalled_origin_blocks_no_key_and_its_bundle_then_yields() {
     for time in 1..=STAGED {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         let name = key_at(&cluster, &OTHERS);
         let call = offer(&mut cluster, &[&name, "other"], "50");
         cluster.run(time);
@@ -379,7 +378,7 @@ fn a_stalled_origin_blocks_no_key_and_its_bundle_then_yields() {
 #[test]
 fn a_bundle_that_only_a_crashed_origin_has_ends_as_a_whole() {
     for (restarted, expected) in [(&[ORIGIN][..], "nil"), (&[ORIGIN, THIRD], "1")] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         stage(&mut cluster, &["a", "b", "c"], "1");
         cluster.held_links.clear();
         cluster.split(&[ORIGIN]);
@@ -394,13 +393,13 @@ fn a_bundle_that_only_a_crashed_origin_has_ends_as_a_whole() {
 #[test]
 fn a_bundle_ends_before_a_key_that_is_not_plain_or_differs_or_repeats() {
     for line in ["sadd c x", "incr c", "set c v ex 100"] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         cluster.ask(ORIGIN, USUAL, line);
         assert_eq!(set_all(&mut cluster, &["a", "b", "c", "d"], "1"), Stored(2), "{line}");
         assert_eq!(cluster.ask(ORIGIN, USUAL, "get d"), "nil");
         cluster.heal();
     }
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     assert_eq!(set_all(&mut cluster, &["a", "b", "a"], "1"), Stored(2));
     let name = key_at(&cluster, &OTHERS);
     cluster.lost_direction = Some([OTHERS[0], ORIGIN]);
@@ -411,29 +410,18 @@ fn a_bundle_ends_before_a_key_that_is_not_plain_or_differs_or_repeats() {
 }
 
 #[test]
-fn other_rings_other_quorums_and_earlier_releases_get_no_bundles() {
+fn other_rings_and_other_quorums_get_no_bundles() {
     let assert_refuses = |cluster: &mut Cluster, consistency| {
-        for _ in 0..2 {
-            let call = offer_with(cluster, consistency, &["a", "b"], "1");
-            assert_eq!(outcome(cluster, call), Stored(0));
-            cluster.run(10);
-        }
+        let call = offer_with(cluster, consistency, &["a", "b"], "1");
+        assert_eq!(outcome(cluster, call), Stored(0));
+        cluster.run(10);
         let mut records = cluster.frames.iter().flat_map(|(_, records)| records);
         assert!(!records.any(|record| matches!(record, Record::Bundle(_))));
     };
     let usual = Consistency::default();
     assert_refuses(&mut Cluster::new(4, Settings::default(), None), usual);
-    assert_refuses(&mut greeted(None), Consistency { write: 3, ..usual });
-    assert_refuses(&mut greeted(None), Consistency { quorum: Quorum::Linearizable, ..usual });
-    let mut cluster = Cluster::new(3, Settings::default(), None);
-    // Release 4 takes the greeting for a probe of a partition that it lacks.
-    cluster.alter = |message| {
-        if let Message::Probe { partition, .. } = message {
-            *partition -= 1;
-        }
-    };
-    assert_refuses(&mut cluster, usual);
-    assert!(!cluster.sent.iter().any(|message| matches!(message, Message::Bundle(_))));
+    assert_refuses(&mut three_nodes(None), Consistency { write: 3, ..usual });
+    assert_refuses(&mut three_nodes(None), Consistency { quorum: Quorum::Linearizable, ..usual });
 }
 
 #[test]

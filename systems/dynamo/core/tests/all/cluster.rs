@@ -42,8 +42,6 @@ pub struct Cluster {
     pub held_links: Vec<[NodeId; 2]>,
     /// The node whose time of day is a minute ahead.
     pub ahead: Option<NodeId>,
-    /// The nodes whose heartbeats are those of release 3.
-    pub of_release_3: Vec<NodeId>,
     /// Returns the milliseconds that a message takes, unless it is lost between two nodes.
     pub delay: fn(&Message) -> Option<u64>,
     /// Changes each message as it arrives.
@@ -92,7 +90,6 @@ impl Cluster {
             lost_direction: None,
             held_links: Vec::new(),
             ahead: None,
-            of_release_3: Vec::new(),
             delay: |_| Some(1),
             alter: |_| {},
             sent: Vec::new(),
@@ -276,7 +273,6 @@ impl Cluster {
             self.now += 1;
             while let Some(due) = self.in_flight.first_entry().filter(|it| it.key().0 <= self.now) {
                 let (time, (from, to, mut message)) = due.remove_entry();
-                self.hide_release(from, to, &mut message);
                 (self.alter)(&mut message);
                 let is_linked = self.isolated.is_none_or(|it| it != from && it != to)
                     && self.broken_link.is_none_or(|it| it != [from, to] && it != [to, from])
@@ -304,19 +300,6 @@ impl Cluster {
     #[track_caller]
     pub fn assert_is_at_rest(&self) {
         assert_eq!(Node::check_at_rest(&Vec::from_iter(&self.nodes)), Ok(()));
-    }
-
-    /// Changes the numbers of starts, so that some nodes seem to run release 3.
-    fn hide_release(&self, from: NodeId, to: NodeId, message: &mut Message) {
-        let flip = |node| u64::from(self.of_release_3.contains(&node)) << 58;
-        match message {
-            Message::Heartbeat { boot, .. } => *boot ^= flip(from),
-            Message::Forward(forward) if from != to => {
-                forward.boots.0 ^= flip(from);
-                forward.boots.1 ^= flip(to);
-            }
-            _ => {}
-        }
     }
 
     pub fn step(&mut self, node: NodeId, run: impl FnOnce(&mut Node, &mut Out<Node>)) {

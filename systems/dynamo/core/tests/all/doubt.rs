@@ -8,8 +8,8 @@ use dynamo::store::Record;
 use model::NodeId;
 
 use crate::bundles::{
-    ORIGIN, OTHERS, RIVAL, STAGED, THIRD, ask_within, bundle_of, get, greeted, is_store, key_at,
-    offer, outcome, set_all, stage,
+    ORIGIN, OTHERS, RIVAL, STAGED, THIRD, ask_within, bundle_of, get, is_store, key_at, offer,
+    outcome, set_all, stage, three_nodes,
 };
 use crate::cluster::{CALM, Cluster, USUAL};
 use crate::stored::{self, NODES};
@@ -23,7 +23,7 @@ fn neighbour_of(name: &str) -> String {
 
 #[test]
 fn a_bundle_is_forced_if_one_replica_refuses_it_and_the_disk_of_the_other_hangs() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let contested = key_at(&cluster, &OTHERS);
     let other = key_at(&cluster, &[ORIGIN]);
     let call = stage(&mut cluster, &[&contested, &other], "1");
@@ -38,8 +38,6 @@ fn a_bundle_is_forced_if_one_replica_refuses_it_and_the_disk_of_the_other_hangs(
 fn the_origin_by_itself_has_an_acknowledged_bundle_after_a_power_loss() {
     for is_commit_durable in [false, true] {
         let mut cluster = Cluster::new(2, Settings::default(), None);
-        assert_eq!(set_all(&mut cluster, &["a", "b"], "greeting"), Stored(0));
-        cluster.run(10);
         let call = offer(&mut cluster, &["a", "b"], "1");
         cluster.run(STAGED);
         cluster.unsynced = (!is_commit_durable).then_some(ORIGIN);
@@ -55,7 +53,7 @@ fn the_origin_by_itself_has_an_acknowledged_bundle_after_a_power_loss() {
 
 #[test]
 fn an_origin_that_stops_first_replies_to_its_bundle() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let call = offer(&mut cluster, &["a", "b"], "1");
     cluster.run(STAGED);
     cluster.ask_to_stop(ORIGIN);
@@ -101,7 +99,7 @@ fn restore_origin(cluster: &mut Cluster, copy: Vec<(NodeId, Vec<Record>)>) {
 
 /// Restores the origin from a copy with a bundle that it has aborted since.
 fn restore_aborted_bundle(later_bundles: usize, is_cut_off: bool) {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let Abort { name, neighbour, copy } = abort_bundle(&mut cluster);
     cluster.heal();
     for value in 1..=later_bundles {
@@ -136,7 +134,7 @@ fn an_older_copy_that_hears_nobody_at_first_does_not_force_an_aborted_bundle() {
 
 #[test]
 fn an_older_copy_that_reaches_only_a_replica_which_missed_the_abort_loses_no_key() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let Abort { name, neighbour, copy } = abort_bundle(&mut cluster);
     cluster.isolated = Some(THIRD);
     cluster.run(CALM);
@@ -154,7 +152,7 @@ fn an_older_copy_that_reaches_only_a_replica_which_missed_the_abort_loses_no_key
 #[test]
 fn an_older_copy_that_reaches_only_a_wiped_replica_loses_no_key() {
     for is_force_late in [false, true] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         let Abort { name, neighbour, copy } = abort_bundle(&mut cluster);
         cluster.heal();
         assert_eq!(set_all(&mut cluster, &[&neighbour], "1"), Stored(1));
@@ -186,12 +184,10 @@ fn invite(cluster: &mut Cluster, nodes: std::ops::Range<usize>) {
     }
 }
 
-/// Returns three members that have greeted each other, and nodes that can join them.
-fn greeted_among(count: usize) -> Cluster {
+/// Returns three members, and nodes that can join them.
+fn three_members_among(count: usize) -> Cluster {
     let mut cluster = Cluster::with_sole_founder(count);
     invite(&mut cluster, 1..3);
-    assert_eq!(set_all(&mut cluster, &["a", "b"], "0"), Stored(0));
-    cluster.run(10);
     cluster
 }
 
@@ -217,7 +213,7 @@ fn assert_both_keys_stay(cluster: &mut Cluster, name: &str, neighbour: &str) {
 
 #[test]
 fn an_older_copy_whose_replicas_have_both_been_replaced_loses_no_key() {
-    let mut cluster = greeted_among(5);
+    let mut cluster = three_members_among(5);
     let abort = abort_bundle(&mut cluster);
     reuse_dots(&mut cluster, &abort);
     invite(&mut cluster, 3..5);
@@ -235,7 +231,7 @@ fn an_older_copy_whose_replicas_have_both_been_replaced_loses_no_key() {
 
 #[test]
 fn an_older_copy_that_reaches_only_a_replica_which_has_handed_the_key_over_loses_no_key() {
-    let mut cluster = greeted_among(6);
+    let mut cluster = three_members_among(6);
     let mut grown = cluster.clone();
     invite(&mut grown, 3..6);
     let has_moved = |name: &String| {
@@ -256,7 +252,7 @@ fn an_older_copy_that_reaches_only_a_replica_which_has_handed_the_key_over_loses
 
 #[test]
 fn a_bundle_from_before_a_crash_is_forced_although_a_member_has_joined_since() {
-    let mut cluster = greeted_among(4);
+    let mut cluster = three_members_among(4);
     stage(&mut cluster, &["a", "b"], "1");
     cluster.isolated = Some(ORIGIN);
     cluster.delay = |message| (!is_store(message)).then_some(1);
@@ -271,19 +267,16 @@ fn a_bundle_from_before_a_crash_is_forced_although_a_member_has_joined_since() {
 
 #[test]
 fn three_origins_in_doubt_do_not_wait_for_each_other_after_a_join() {
-    let mut cluster = greeted_among(6);
+    let mut cluster = three_members_among(6);
     let origins = Vec::from_iter(NodeId::first(3));
     let names = |origin: &NodeId| Vec::from_iter((0..20).map(|index| format!("{origin}-{index}")));
     cluster.delay = |message| (!is_store(message)).then_some(1);
-    // The first offers only greet the members.
-    for _ in 0..2 {
-        for origin in &origins {
-            let names = names(origin);
-            let names = Vec::from_iter(names.iter().map(String::as_str));
-            cluster.call(*origin, bundle_of(Consistency::default(), &names, "1"));
-        }
-        cluster.run(2 * STAGED);
+    for origin in &origins {
+        let names = names(origin);
+        let names = Vec::from_iter(names.iter().map(String::as_str));
+        cluster.call(*origin, bundle_of(Consistency::default(), &names, "1"));
     }
+    cluster.run(2 * STAGED);
     origins.iter().for_each(|origin| cluster.restart(*origin));
     invite(&mut cluster, 3..6);
     cluster.delay = |_| Some(1);
@@ -309,7 +302,7 @@ fn is_force(message: &Message) -> bool {
 
 #[test]
 fn no_bundle_reuses_aborted_dots_while_a_replica_lacks_the_marker_even_after_a_restart() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let Abort { name, neighbour, .. } = abort_bundle(&mut cluster);
     // The third node misses a write, and so adopts no vector without a pull.
     cluster.delay = |message| (!matches!(message, Message::Pull { .. })).then_some(1);
@@ -317,16 +310,11 @@ fn no_bundle_reuses_aborted_dots_while_a_replica_lacks_the_marker_even_after_a_r
     assert_eq!(cluster.ask(RIVAL, USUAL, &format!("set {name} missed")), "OK");
     cluster.isolated = None;
     for _ in 0..2 {
-        // The first offer of a start only greets the members.
-        for _ in 0..2 {
-            cluster.run(CALM);
-            assert_eq!(set_all(&mut cluster, &[&neighbour], "1"), Stored(0));
-        }
+        cluster.run(CALM);
+        assert_eq!(set_all(&mut cluster, &[&neighbour], "1"), Stored(0));
         cluster.restart(ORIGIN);
     }
     cluster.heal();
-    assert_eq!(set_all(&mut cluster, &[&neighbour], "greeting"), Stored(0));
-    cluster.run(10);
     assert_eq!(set_all(&mut cluster, &[&neighbour], "1"), Stored(1));
     cluster.heal();
     assert_eq!(cluster.warnings, Vec::<String>::new());
@@ -334,7 +322,7 @@ fn no_bundle_reuses_aborted_dots_while_a_replica_lacks_the_marker_even_after_a_r
 
 #[test]
 fn a_bundle_is_forced_although_both_replicas_are_wiped() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     stage(&mut cluster, &["a", "b"], "1");
     OTHERS.iter().for_each(|node| cluster.wipe(*node));
     cluster.restart(ORIGIN);
@@ -344,7 +332,7 @@ fn a_bundle_is_forced_although_both_replicas_are_wiped() {
 
 #[test]
 fn a_write_that_has_waited_long_for_a_bundle_does_not_undo_a_later_one() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let name = key_at(&cluster, &OTHERS);
     cluster.delay = |message| Some(if is_store(message) { 3_000 } else { 1 });
     offer(&mut cluster, &[&name, "other"], "0");
@@ -361,7 +349,7 @@ fn a_write_that_has_waited_long_for_a_bundle_does_not_undo_a_later_one() {
 #[test]
 fn a_late_force_does_not_bring_back_a_key_that_was_deleted_in_the_outage() {
     for restarted in [&[ORIGIN, THIRD][..], &[THIRD]] {
-        let mut cluster = greeted(None);
+        let mut cluster = three_nodes(None);
         let name = key_at(&cluster, &OTHERS);
         assert_eq!(cluster.ask(RIVAL, (2, 3), &format!("set {name} 0")), "OK");
         stage(&mut cluster, &[&name, "other"], "1");
@@ -378,7 +366,7 @@ fn a_late_force_does_not_bring_back_a_key_that_was_deleted_in_the_outage() {
 
 #[test]
 fn a_watch_from_an_earlier_start_of_the_origin_does_not_end_its_bundles() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     let watch = BundleMessage::Watch { bundle: u64::MAX, view: 0, keys: Vec::new() };
     cluster.step(THIRD, |node, out| model::Process::message(node, ORIGIN, watch.into(), out));
     cluster.run(2 * CALM);
@@ -387,7 +375,7 @@ fn a_watch_from_an_earlier_start_of_the_origin_does_not_end_its_bundles() {
 
 #[test]
 fn listings_succeed_between_steady_bundles() {
-    let mut cluster = greeted(None);
+    let mut cluster = three_nodes(None);
     // A bundle can overtake a probe.
     cluster.delay = |message| Some(if matches!(message, Message::Probe { .. }) { 3 } else { 1 });
     let names = [[ORIGIN, THIRD], [RIVAL, ORIGIN], OTHERS].map(|nodes| key_at(&cluster, &nodes));
@@ -412,11 +400,8 @@ fn overwritten(count: usize, command: impl Fn(&str) -> String) -> stored::Cluste
     let names = Vec::from_iter((0..count).map(|number| format!("k{number}")));
     let keys = Vec::from_iter(names.iter().map(String::as_str).chain(["last"]));
     cluster.is_lost = is_store;
-    // The first offer only greets the members.
-    for _ in 0..2 {
-        cluster.call(ORIGIN, bundle_of(Consistency::default(), &keys, "bundled"));
-        cluster.run(10);
-    }
+    cluster.call(ORIGIN, bundle_of(Consistency::default(), &keys, "bundled"));
+    cluster.run(10);
     cluster.crash(&[ORIGIN]);
     for name in &names {
         assert!(!cluster.ask(RIVAL, USUAL, &command(name)).starts_with("Err"));

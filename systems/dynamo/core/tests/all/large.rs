@@ -225,30 +225,6 @@ fn concurrent_appends_leave_whole_siblings() {
 }
 
 #[test]
-fn beside_an_earlier_release_keys_keep_their_limit_and_changes_their_form() {
-    let (mut cluster, primaries) = with_set(None);
-    cluster.of_release_3 = vec![primaries[2]];
-    cluster.run(CALM);
-    assert!(cost(&mut cluster, "set k start") > MEMBERS * 20);
-    cost(&mut cluster, "append k x");
-    let has_shorthand = |it: &Message| match it {
-        Message::Update { update, .. } => update.change.has_shorthand(),
-        other => matches!(other, Message::Transfer(_)),
-    };
-    assert!(!cluster.sent.iter().any(has_shorthand));
-
-    let mut cluster = Cluster::new(3, Settings::default(), None);
-    let push = format!("rpush k {}", "x".repeat(16 << 20));
-    cluster.of_release_3 = vec![primaries[2]];
-    cluster.run(200);
-    assert_eq!(cluster.ask(primaries[0], ALL, &push), "1");
-    assert!(cluster.ask(primaries[0], ALL, &push).contains("earlier release"));
-    cluster.of_release_3.clear();
-    cluster.run(CALM);
-    assert_eq!(cluster.ask(primaries[0], ALL, &push), "2");
-}
-
-#[test]
 fn one_write_adds_at_most_30_mib() {
     let mut cluster = Cluster::new(1, Settings::default(), None);
     let names = ["a", "b", "c"].map(|letter| letter.repeat(12 << 20));

@@ -59,13 +59,3 @@ fn a_listing_does_not_wait_for_writes_that_keep_arriving() {
     }
     assert!(!cluster.sent[sent..].iter().any(|it| matches!(it, Message::Forward(_))));
 }
-
-#[test]
-fn a_node_of_an_earlier_program_gets_no_message_that_it_cannot_read() {
-    let mut cluster = Cluster::new(2, Settings::default(), None);
-    let primaries = cluster.preference("k");
-    cluster.of_release_3 = vec![primaries[1]];
-    cluster.run(CALM);
-    assert_eq!(count(&mut cluster, primaries[0], Quorum::Strict), Ok(Answer::Count(0)));
-    assert!(!cluster.sent.iter().any(|it| it.to_string().starts_with("Probe")));
-}

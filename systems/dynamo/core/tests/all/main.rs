@@ -30,6 +30,7 @@ mod order;
 mod outages;
 mod oversized;
 mod partitions;
+mod previous_release;
 mod pulls;
 mod reference;
 mod ring;

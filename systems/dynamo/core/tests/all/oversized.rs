@@ -1,11 +1,9 @@
-//! A set that concurrent writes have grown beyond a frame of the log, at the real limits. Each
-//! node takes the others for programs without transfers.
+//! A set that concurrent writes have grown beyond a frame of the log, at the real limits.
 
 use std::sync::LazyLock;
 
 use dynamo::key::{Key, Layout, Partition};
-use dynamo::node::{Call, Message, Settings};
-use dynamo::roster::Stage;
+use dynamo::node::Settings;
 use dynamo::store::{Record, Store};
 use model::NodeId;
 use serde::Serialize;
@@ -36,8 +34,6 @@ fn fits(value: &impl Serialize) -> bool {
 /// merged all three parts since.
 fn with_oversized_set() -> (Cluster, NodeId) {
     let mut cluster = Cluster::new(3, Settings::default(), None);
-    cluster.of_release_3 = NodeId::first(3).collect();
-    cluster.run(200);
     cluster.delay = |_| None;
     cluster.run(CALM);
     for node in NodeId::first(3) {
@@ -74,29 +70,9 @@ fn an_oversized_key_survives_checkpoints_spares_other_keys_and_can_shrink() {
     let (cluster, node) = with_oversized_set();
     let store = cluster.node(node).store();
     assert_recovers(store, Vec::from_iter(store.records()).chunks(1));
-    assert_other_partitions_are_fetched(cluster.clone(), node);
-    assert_a_new_disk_waits(cluster.clone());
-    assert_a_removal_waits(cluster.clone());
-    assert_neighbours_are_replicated(cluster.clone());
+    assert_fills_a_new_disk(cluster.clone());
     assert_can_be_deleted(cluster.clone(), node);
     assert_can_lose_members(cluster, node);
-}
-
-fn assert_other_partitions_are_fetched(mut cluster: Cluster, node: NodeId) {
-    let names = (0..20).map(|number| number.to_string());
-    let names = Vec::from_iter(names.filter(|name| partition(name) != partition(&SET)));
-    let other = NodeId::first(3).find(|it| *it != node).unwrap();
-    cluster.isolated = NodeId::first(3).find(|it| ![node, other].contains(it));
-    for name in &names {
-        assert_eq!(cluster.ask(node, (2, 2), &format!("set {name} x")), "OK");
-    }
-    cluster.run(10);
-    cluster.wipe(other);
-    cluster.run(CALM);
-    assert!(names.iter().all(|name| cluster.stores(other, name)));
-    assert!(
-        cluster.warnings.iter().any(|it| it.contains(&format!("the key {} of database 0", *SET)))
-    );
 }
 
 /// Returns other keys of the set's partition, on both sides of it.
@@ -108,37 +84,7 @@ fn neighbours() -> Vec<String> {
     before.chain(names.filter(|name| place(name) > place(&SET)).take(3)).collect()
 }
 
-/// Changes the set and its neighbours at the first primary alone, and returns that primary.
-fn diverge(cluster: &mut Cluster) -> NodeId {
-    let first = cluster.preference(&SET)[0];
-    let delay = cluster.delay;
-    cluster.delay = |it| (fits(it) && !matches!(it, Message::Update { .. })).then_some(1);
-    assert_eq!(cluster.ask(first, (1, 1), &format!("scard {0} & spop {0}", *SET)), "24");
-    for name in neighbours() {
-        assert_eq!(cluster.ask(first, (1, 1), &format!("set {name} x")), "OK");
-    }
-    cluster.delay = delay;
-    first
-}
-
-#[track_caller]
-fn assert_answers_are_right(cluster: &mut Cluster, node: NodeId, members: &str) {
-    for name in neighbours() {
-        assert_eq!(cluster.ask(node, USUAL, &format!("get {name}")), "x");
-    }
-    let reply = cluster.ask(node, USUAL, &format!("scard {}", *SET));
-    assert!([members, "Err(Unavailable)"].contains(&&*reply), "{reply}");
-}
-
-fn have_neighbours(cluster: &Cluster) -> bool {
-    NodeId::first(3).all(|node| neighbours().iter().all(|name| cluster.stores(node, name)))
-}
-
-fn is_ready(cluster: &Cluster, node: NodeId) -> bool {
-    cluster.node(node).report().problem.is_none()
-}
-
-fn assert_a_new_disk_waits(mut cluster: Cluster) {
+fn assert_fills_a_new_disk(mut cluster: Cluster) {
     let first = cluster.preference(&SET)[0];
     for name in neighbours() {
         assert_eq!(cluster.ask(first, USUAL, &format!("set {name} x")), "OK");
@@ -146,30 +92,9 @@ fn assert_a_new_disk_waits(mut cluster: Cluster) {
     cluster.run(10);
     cluster.wipe(first);
     cluster.run(CALM);
-    assert!(!is_ready(&cluster, first));
-    assert_answers_are_right(&mut cluster, first, "24");
-}
-
-fn assert_a_removal_waits(mut cluster: Cluster) {
-    let first = diverge(&mut cluster);
-    cluster.call(first, Call::Remove(first));
-    cluster.run(CALM);
-    assert_eq!(cluster.node(first).store().roster().stage(first), Some(Stage::Leaving));
-    assert!(cluster.stores(first, &SET));
-    assert_answers_are_right(&mut cluster, first, "23");
-}
-
-fn assert_neighbours_are_replicated(mut cluster: Cluster) {
-    let first = diverge(&mut cluster);
-    cluster.run(CALM);
-    assert_eq!((have_neighbours(&cluster), is_ready(&cluster, first)), (true, false));
-    let second = cluster.preference(&SET)[1];
-    assert_answers_are_right(&mut cluster, second, "23");
-    assert_eq!(cluster.ask(second, (1, 1), &format!("scard {}", *SET)), "23");
-    assert_eq!(cluster.ask(first, (1, 1), &format!("del {}", *SET)), "1");
-    cluster.run(CALM);
-    cluster.assert_is_at_rest();
-    assert!(have_neighbours(&cluster) && NodeId::first(3).all(|node| is_ready(&cluster, node)));
+    assert_eq!(cluster.node(first).report().problem, None);
+    assert!(neighbours().iter().all(|name| cluster.stores(first, name)));
+    assert_eq!(cluster.ask(first, (1, 1), &format!("scard {}", *SET)), "24");
 }
 
 fn assert_can_be_deleted(mut cluster: Cluster, node: NodeId) {

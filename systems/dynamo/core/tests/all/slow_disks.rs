@@ -41,15 +41,6 @@ fn no_request_waits_for_the_disk_of_a_slow_node() {
 }
 
 #[test]
-fn it_keeps_its_keys_while_a_peer_does_not_understand() {
-    let mut cluster = Cluster::new(3, Settings::default(), None);
-    cluster.delay = |message| (!matches!(message, Message::Understood)).then_some(1);
-    cluster.call(cluster.preference("k")[0], Call::SlowDisk(true));
-    cluster.run(3000);
-    assert!(is_forwarded(&mut cluster, 1));
-}
-
-#[test]
 fn the_next_coordinator_has_the_writes_that_waited_for_the_slow_disk() {
     let mut cluster = Cluster::new(3, Settings::default(), None);
     cluster.delay = |message| Some(if matches!(message, Message::Update { .. }) { 100 } else { 1 });

@@ -30,7 +30,11 @@ pub async fn select(link: &mut Link, database: u8) -> io::Result<()> {
 
 /// Returns whether the cluster is consistent. Only then does it have streams.
 pub async fn is_consistent(link: &mut Link) -> io::Result<bool> {
-    Ok(ask_if_known(link, &[b"DYNAMO.DUMP", b"synod-probe"]).await?.is_some())
+    link.send(&[b"DYNAMO.DUMP", b"synod-probe"]);
+    match receive(link).await {
+        Err(why) if why.to_string().starts_with("ERR ") => Ok(false),
+        reply => reply.map(|_| true),
+    }
 }
 
 /// Returns whether any database of the cluster has a key.
@@ -46,21 +50,11 @@ pub async fn has_keys(login: &Login, address: &Address) -> io::Result<bool> {
     Ok(false)
 }
 
-/// Returns the reply to a command, unless this mode or this release lacks it.
-pub async fn ask_if_known(link: &mut Link, words: &[&[u8]]) -> io::Result<Option<Reply>> {
-    link.send(words);
-    match receive(link).await {
-        Err(why) if why.to_string().starts_with("ERR ") => Ok(None),
-        reply => reply.map(Some),
-    }
-}
-
-/// Returns the reply to a command, unless the node lacks it or the user may not run it.
+/// Returns the reply to a command, unless the user may not run it.
 pub async fn ask_if_allowed(link: &mut Link, words: &[&[u8]]) -> io::Result<Option<Reply>> {
     link.send(words);
-    let is_lacking = |why: &str| why.starts_with("ERR unknown") || why.starts_with("NOPERM");
     match receive(link).await {
-        Err(why) if is_lacking(&why.to_string()) => Ok(None),
+        Err(why) if why.to_string().starts_with("NOPERM") => Ok(None),
         reply => reply.map(Some),
     }
 }

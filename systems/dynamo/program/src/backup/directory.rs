@@ -6,7 +6,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use archive::Format;
 use bytes::Bytes;
 use commands::backup::DataCopy;
 use commands::system::OverRaft;
@@ -21,14 +20,9 @@ use protocols_order::raft;
 
 use super::cluster::unexpected;
 use super::contents::Contents;
-use super::file::{Destination, Label, PLAIN_FORMAT, USUAL_FORMAT};
+use super::file::{Destination, Label};
 use crate::disk::Directory;
 use crate::redis::users_in;
-
-/// Returns the oldest format that holds the keys of a directory.
-pub fn choose_format(data: &Path) -> Format {
-    if is_consistent(data) { USUAL_FORMAT } else { PLAIN_FORMAT }
-}
 
 /// Writes all keys and users.
 pub fn save(copy: &DataCopy, file: &mut dyn Destination) -> io::Result<Contents> {

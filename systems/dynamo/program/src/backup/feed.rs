@@ -1,6 +1,5 @@
 //! Continuous backups of a consistent cluster.
 
-use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -32,8 +31,6 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const NO_MOMENTS: &str = "a leaderless cluster has no state as of one moment, so it has no \
     continuous backups. Save ordinary backups, or use a consistent cluster";
-
-const NO_JOURNAL: &str = "it has no continuous backups. Upgrade it to this release";
 
 /// A connection to the journal of a node.
 struct Node {
@@ -70,8 +67,7 @@ pub fn replay(recording: Recording<'_>, path: &Path) -> io::Result<()> {
     }
     let file = node::private::options().write(true).create(true).truncate(true).open(path)?;
     let mut output = Writer::new(file, &FORMAT)?;
-    let archive =
-        &mut Archive { output: &mut output, format: FORMAT, needed_format: &Cell::new(None) };
+    let archive = &mut Archive { output: &mut output };
     let Contents { warnings, .. } = save_store(store, store.time(), archive)?;
     output.finish(&warnings).map(drop)
 }
@@ -115,7 +111,7 @@ async fn request(link: &mut Link, words: &[&[u8]]) -> io::Result<Reply> {
     if !is_consistent(link).await? {
         return Err(io::Error::other(NO_MOMENTS));
     }
-    Err(if why.to_string().starts_with("ERR unknown") { io::Error::other(NO_JOURNAL) } else { why })
+    Err(why)
 }
 
 fn wait<T>(

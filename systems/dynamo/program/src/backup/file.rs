@@ -6,27 +6,15 @@
 //! | 255 | a further piece of the last key | 3 |
 //! | 254 | a user, as `ACL LIST` shows it | 3 |
 //! | 253 | a sibling of the last key that `GET` does not show, the latest first | 4 |
-//!
-//! Only a cluster with siblings, or with fields that expire, writes format 4. A leaderless cluster
-//! without users and without a collection above 30 MiB writes format 2, and any other format 3.
 
-use std::cell::Cell;
 use std::io::{self, Write};
 
 use archive::{Format, Writer};
 use bytes::{Buf, Bytes};
 use commands::backup::Input;
-use dynamo_types::commands::has_field_times;
 
 /// Concurrent writes can make a key several times as large as the 32 MiB that a command may.
 pub const FORMAT: Format = Format::new("dynamo", 4, 1 << 30);
-
-/// The format of a cluster without either.
-pub const USUAL_FORMAT: Format = Format::new(FORMAT.system, 3, FORMAT.max_record_bytes);
-
-/// The format of a leaderless cluster without users and without large keys. An earlier release can
-/// restore it, which is the way back after an upgrade.
-pub const PLAIN_FORMAT: Format = Format::new(FORMAT.system, 2, FORMAT.max_record_bytes);
 
 const PIECE: u8 = 255;
 const USER: u8 = 254;
@@ -65,16 +53,10 @@ pub trait Destination {
 /// A backup in our own format.
 pub struct Archive<'a, W: Write> {
     pub output: &'a mut Writer<W>,
-    pub format: Format,
-    /// It is set at a record that the format lacks.
-    pub needed_format: &'a Cell<Option<Format>>,
 }
 
 impl<W: Write> Destination for Archive<'_, W> {
     fn put_key(&mut self, label: &Label, pieces: &[Bytes]) -> io::Result<()> {
-        if pieces.iter().any(|piece| has_field_times(piece)) {
-            self.require(FORMAT)?;
-        }
         let Label { database, expiry, name } = label;
         let length = (name.len() as u32).to_be_bytes();
         let first = [&[*database][..], &expiry.to_be_bytes(), &length, name, &pieces[0]];
@@ -93,16 +75,7 @@ impl<W: Write> Destination for Archive<'_, W> {
 
 impl<W: Write> Archive<'_, W> {
     fn append(&mut self, code: u8, bytes: &[u8]) -> io::Result<()> {
-        self.require(if code == SIBLING { FORMAT } else { USUAL_FORMAT })?;
         self.output.append(&[&[code], bytes].concat())
-    }
-
-    fn require(&self, needed: Format) -> io::Result<()> {
-        if self.format.version < needed.version {
-            self.needed_format.set(Some(needed));
-            return Err(io::Error::other(format!("it needs format {}", needed.version)));
-        }
-        Ok(())
     }
 }
 

@@ -16,7 +16,7 @@ use futures_util::future::try_join_all;
 use node::Address;
 use tokio::runtime::Runtime;
 
-use super::cluster::{CONNECTIONS, ask_if_known, connect, is_consistent, select, siblings};
+use super::cluster::{CONNECTIONS, connect, is_consistent, select, siblings};
 use super::contents::Contents;
 use super::file::{Label, Record};
 use super::login::{Link, Login, receive};
@@ -70,7 +70,7 @@ pub struct Loader {
 /// A key that has more than one piece, or may have.
 enum Open {
     /// Nothing of it is sent. Without a leader, it gathers the pieces that one command may have,
-    /// because an earlier release takes no further ones.
+    /// so that such a key appears at once.
     Unsent(Label, Vec<Bytes>),
     /// The cluster has this many of its items.
     Begun(Bytes, usize),
@@ -192,14 +192,6 @@ impl Loader {
         if !self.is_consistent && kind == Kind::Stream {
             return Ok(self.note(&name, Obstacle::Stream));
         }
-        if !self.is_consistent {
-            // The first piece would replace a key that the cluster has.
-            let words: [&[u8]; 4] = [b"DYNAMO.EXTEND", b"synod-probe", b"0", b""];
-            let reply = self.runtime.block_on(ask_if_known(&mut self.links[0], &words))?;
-            if reply != Some(Reply::Integer(1)) {
-                return Ok(self.note(&name, Obstacle::Size));
-            }
-        }
         if !self.send_now(label, pieces[0].clone())? {
             return Ok(Open::Skipped);
         }
@@ -220,8 +212,6 @@ impl Loader {
                 }
                 Ok(_) => return Ok(Open::Begun(name, count + describe(piece)?.1)),
                 Err(why) if why.to_string().starts_with("TOOLARGE") => {}
-                // A leaderless node of an earlier release has no large keys.
-                Err(why) if why.to_string().starts_with("ERR DYNAMO.EXTEND is not") => {}
                 Err(why) => return Err(why),
             }
         }
@@ -317,7 +307,7 @@ impl Obstacle {
         match self {
             Obstacle::Size => "are too large",
             Obstacle::Stream => "are streams, which need a consistent cluster",
-            Obstacle::Siblings => "lack their siblings, which need DYNAMO.EXTEND at all nodes",
+            Obstacle::Siblings => "lack their siblings, which need DYNAMO.EXTEND",
             Obstacle::FieldExpiry => {
                 "lack the times of their fields, which need a consistent cluster"
             }

@@ -12,11 +12,9 @@ pub(crate) mod rdb;
 mod saving;
 mod users;
 
-use std::cell::Cell;
 use std::fs::File;
 use std::io;
 
-use archive::Format;
 use commands::backup::{
     BackupFlags, DataCopy, DataFlag, Feed, Input, RestoreFlags, Summary, fail_over,
 };
@@ -99,15 +97,7 @@ impl Backup {
         if self.format == FileKind::Rdb {
             return self.flags.run(FORMAT.system, || self.save_rdb());
         }
-        // Only the backup itself finds a large key or a sibling.
-        let mut format = self.choose_format();
-        loop {
-            let needed_format = Cell::new(None);
-            match (self.save(format, &needed_format), needed_format.get()) {
-                (Err(_), Some(later)) => format = later,
-                (result, _) => return result,
-            }
-        }
+        self.save()
     }
 
     /// Returns the feed of a continuous backup of the cluster.
@@ -121,38 +111,20 @@ impl Backup {
         feed::open(self.cluster)
     }
 
-    fn save(&self, format: Format, needed_format: &Cell<Option<Format>>) -> Result<(), Failure> {
+    fn save(&self) -> Result<(), Failure> {
         let file = &self.flags.file;
         if let Some(data) = &self.directory.data {
-            return self.flags.save(&format, |output| {
+            return self.flags.save(&FORMAT, |output| {
                 let copy = DataCopy::of_log(data, Dynamo::NUMBER, file)?;
-                let archive = &mut Archive { output, format, needed_format };
+                let archive = &mut Archive { output };
                 let contents = directory::save(&copy, archive)?;
                 Ok(contents.describe().saved_in(file))
             });
         }
-        self.flags.save_from(&self.cluster.endpoints, &format, |endpoint, output| {
-            if let Some(later) = needed_format.get() {
-                // Another node has the same data.
-                return Err(io::Error::other(format!("it needs format {}", later.version)));
-            }
-            let archive = &mut Archive { output, format, needed_format };
+        self.flags.save_from(&self.cluster.endpoints, &FORMAT, |endpoint, output| {
+            let archive = &mut Archive { output };
             Ok(self.fetch(endpoint, archive)?.describe().saved_in(file))
         })
-    }
-
-    /// Returns the oldest format that suffices. Whatever fails here fails again in the backup,
-    /// which reports it.
-    fn choose_format(&self) -> Format {
-        if let Some(data) = &self.directory.data {
-            return directory::choose_format(data);
-        }
-        if self.flags.file.exists() {
-            return FORMAT;
-        }
-        let ask =
-            |it| runtime().ok()?.block_on(saving::choose_format(&self.cluster.login, it)).ok();
-        self.cluster.endpoints.iter().find_map(ask).unwrap_or(FORMAT)
     }
 
     fn save_rdb(&self) -> io::Result<Summary> {

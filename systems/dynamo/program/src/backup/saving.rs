@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::io;
 
-use archive::Format;
 use bytes::Bytes;
 use dynamo_types::commands::{
     DATABASES, MAX_KEY_BYTES, SIBLINGS_CURSOR, describe_piece, measure_piece,
@@ -13,11 +12,10 @@ use futures_util::future::try_join_all;
 use node::Address;
 
 use super::cluster::{
-    CONNECTIONS, ask_if_allowed, ask_if_known, connect, is_consistent, select, siblings, strings,
-    unexpected,
+    CONNECTIONS, ask_if_allowed, connect, is_consistent, select, siblings, strings, unexpected,
 };
 use super::contents::Contents;
-use super::file::{Destination, Label, PLAIN_FORMAT, USUAL_FORMAT};
+use super::file::{Destination, Label};
 use super::login::{Link, Login, receive};
 use super::users;
 
@@ -27,7 +25,7 @@ const FETCH_ATTEMPTS: usize = 10;
 const SNAPSHOT: &[&[u8]] = &[b"DYNAMO.SNAPSHOT"];
 
 const NO_SNAPSHOT: &str = "it does not show one moment, so data that has moved between keys may be \
-    missing. Upgrade the node, or allow this user DYNAMO.SNAPSHOT";
+    missing. Allow this user DYNAMO.SNAPSHOT";
 
 const NO_SIBLINGS: &str = "it has no siblings. Allow this user DYNAMO.GET";
 
@@ -36,14 +34,6 @@ enum Siblings {
     Values(Vec<Bytes>),
     /// They cannot be read, and the backup gets this warning.
     Missing(String),
-}
-
-/// Returns the oldest format that holds all that the cluster of an endpoint may have.
-pub async fn choose_format(login: &Login, endpoint: &Address) -> io::Result<Format> {
-    let link = &mut connect(login, endpoint, 1).await?[0];
-    let is_plain =
-        !is_consistent(link).await? && users::read(link, &mut Vec::new()).await?.is_empty();
-    Ok(if is_plain { PLAIN_FORMAT } else { USUAL_FORMAT })
 }
 
 pub async fn save(
@@ -67,7 +57,7 @@ pub async fn save(
     Ok(contents)
 }
 
-/// Returns the number of the cluster, unless the node or the user's rights hide it.
+/// Returns the number of the cluster, unless the user's rights hide it.
 async fn cluster_number(link: &mut Link) -> io::Result<Option<String>> {
     let info = match ask_if_allowed(link, &[b"INFO", b"replication"]).await? {
         Some(Reply::Bulk(info)) => info,
@@ -166,7 +156,7 @@ async fn fetch_each_value(link: &mut Link, name: &[u8]) -> io::Result<Siblings> 
     let unreadable = || {
         Siblings::Missing(format!(
             "it lacks the siblings of {}, which are too large together, and has the value that GET \
-             returns. Upgrade all nodes, and allow this user DYNAMO.PIECE",
+             returns. Allow this user DYNAMO.PIECE",
             Text(name)
         ))
     };
@@ -174,10 +164,8 @@ async fn fetch_each_value(link: &mut Link, name: &[u8]) -> io::Result<Siblings> 
         let mut values = Vec::new();
         let mut cursor = Bytes::from_static(SIBLINGS_CURSOR);
         loop {
-            let reply = match ask_if_allowed(link, &[b"DYNAMO.PIECE", name, &cursor]).await {
-                Ok(Some(reply)) => reply,
-                Err(why) if !why.to_string().starts_with("WRONGTYPE") => return Err(why),
-                _ => return Ok(unreadable()),
+            let Some(reply) = ask_if_allowed(link, &[b"DYNAMO.PIECE", name, &cursor]).await? else {
+                return Ok(unreadable());
             };
             let mut words = strings(&reply)?.into_iter();
             match words.next() {
@@ -229,8 +217,8 @@ async fn try_fetch(link: &mut Link, dump: &str, name: &[u8]) -> io::Result<(u64,
         Reply::Bulk(whole) => is_too_large_to_restore(whole),
         _ => false,
     };
-    let pieces = if is_large { fetch_pieces(link, name).await? } else { None };
-    Ok(((*time).max(0) as u64, pieces.map_or_else(|| strings(value), Ok)?))
+    let pieces = if is_large { fetch_pieces(link, name).await? } else { strings(value)? };
+    Ok(((*time).max(0) as u64, pieces))
 }
 
 /// Returns whether one `RESTORE` cannot take a payload. An item takes at most 20 times as much of a
@@ -240,18 +228,16 @@ fn is_too_large_to_restore(payload: &Bytes) -> bool {
         && measure_piece(payload).is_ok_and(|bytes| bytes > MAX_KEY_BYTES)
 }
 
-/// Returns the pieces of a large key of a leaderless cluster, unless its release lacks the command.
-/// As with a scan, they have all elements that the key had all the time.
-async fn fetch_pieces(link: &mut Link, name: &[u8]) -> io::Result<Option<Vec<Bytes>>> {
+/// Returns the pieces of a large key of a leaderless cluster. As with a scan, they have all
+/// elements that the key had all the time.
+async fn fetch_pieces(link: &mut Link, name: &[u8]) -> io::Result<Vec<Bytes>> {
     let mut pieces = Vec::new();
     let mut cursor = Some(Bytes::new());
     while let Some(from) = cursor {
-        let Some(reply) = ask_if_known(link, &[b"DYNAMO.PIECE", name, &from]).await? else {
-            return Ok(None);
-        };
-        let mut words = strings(&reply)?.into_iter();
+        link.send(&[b"DYNAMO.PIECE", name, &from]);
+        let mut words = strings(&receive(link).await?)?.into_iter();
         pieces.extend(words.next());
         cursor = words.next();
     }
-    Ok(Some(pieces))
+    Ok(pieces)
 }

@@ -5,7 +5,7 @@ use std::io;
 use bytes::Bytes;
 use dynamo_types::Text;
 
-use super::cluster::{ask_if_allowed, ask_if_known, strings};
+use super::cluster::{ask_if_allowed, strings};
 use super::login::{Link, receive};
 
 const DEFAULT: &[u8] = b"default";
@@ -18,12 +18,13 @@ pub async fn read(link: &mut Link, warnings: &mut Vec<String>) -> io::Result<Vec
     if let Some(lines) = ask_if_allowed(link, &[b"DYNAMO.USERS"]).await? {
         return strings(&lines);
     }
-    let Some(lines) = ask_if_known(link, &[b"ACL", b"LIST"]).await? else { return Ok(Vec::new()) };
+    link.send(&[b"ACL", b"LIST"]);
+    let lines = receive(link).await?;
     // This list has the password of `--requirepass` too. Once stored, it would outlast its flag.
     let (default, others): (Vec<_>, _) =
         strings(&lines)?.into_iter().partition(|line| name(line) == DEFAULT);
     if default != [USUAL_LINE] {
-        let text = "it lacks the user `default`. Upgrade the node, or allow this user DYNAMO.USERS";
+        let text = "it lacks the user `default`. Allow this user DYNAMO.USERS";
         warnings.push(text.into());
     }
     Ok(others)

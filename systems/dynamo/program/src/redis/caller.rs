@@ -178,7 +178,7 @@ impl<'a> Caller<'a> {
                 Ok(vec![Box::pin(self.follow(Plan::new(command, &words, self.database))).await])
             }
         };
-        replies.map_or_else(|error| error, |mut replies| explain_unknown(replies.swap_remove(0)))
+        replies.map_or_else(|error| error, |mut replies| replies.swap_remove(0))
     }
 
     /// Returns whether a leaderless node has filled a quarter of its queue. Optional requests
@@ -273,16 +273,6 @@ impl<'a> Caller<'a> {
                 }
             }
         }
-    }
-}
-
-/// Replaces the reply of a coordinator that lacks a command of this release.
-pub fn explain_unknown(reply: Reply) -> Reply {
-    let why = "TRYAGAIN The coordinator of a key runs a release without this command, so it has \
-        not run. Upgrade all nodes.";
-    match reply {
-        Reply::Error(text) if text == "ERR unknown command" => Reply::Error(why.into()),
-        reply => reply,
     }
 }
 

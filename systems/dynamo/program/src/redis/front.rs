@@ -46,8 +46,6 @@ pub struct Front {
     pub(super) cluster: Cluster,
     pub(super) access: Flags,
     pub(super) consistency: Consistency,
-    /// Whether it stores only the settings and the rules that release 4 understands.
-    pub(super) holds_upgrade: bool,
     pub(super) limits: Limits,
     pub(super) settings: Mutex<Settings>,
     pub(super) started: Instant,
@@ -83,7 +81,6 @@ impl Front {
             accounts: Accounts::start(cluster.clone(), registry.clone(), data),
             sentinel: Sentinel::new(config.me, options.sentinel_names),
             monitors: Monitors::default(),
-            holds_upgrade: config.holds_upgrade,
             cluster,
             access: options.access,
             consistency: options.consistency,

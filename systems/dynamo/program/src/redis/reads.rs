@@ -8,7 +8,6 @@ use dynamo::request::Action;
 use dynamo_types::Reply;
 use futures_util::{StreamExt, stream};
 
-use super::caller::explain_unknown;
 use super::client::Client;
 use super::decoder::{Words, size};
 use super::series::Shared;
@@ -67,7 +66,7 @@ impl Reads {
         self.run(client, window.reads(), |it| window.record(it)).await;
         let mut confirmation = window.confirm();
         self.run(client, confirmation.reads(), |it| confirmation.record(it)).await;
-        let replies = Vec::from_iter(confirmation.into_replies().into_iter().map(explain_unknown));
+        let replies = confirmation.into_replies();
         let share = began.elapsed() / replies.len() as u32;
         for (read, reply) in self.all[self.answered..].iter().zip(&replies) {
             client.record(&read.words, reply, share);

@@ -5,7 +5,6 @@ use dynamo::connection::{Bundling, Series};
 use dynamo_types::Reply;
 use dynamo_types::commands::Command;
 
-use super::caller::explain_unknown;
 use super::client::Client;
 use super::decoder::Words;
 use super::table::Known;
@@ -77,8 +76,7 @@ impl Shared {
         let began = client.show_activity(&commands[count - 1].1);
         let may_fail_together = series.may_fail_together();
         let result = caller.execute(caller.key(series.key()), series.into_commands()).await;
-        let replies = result.unwrap_or_else(|error| vec![error]);
-        let mut replies = Vec::from_iter(replies.into_iter().map(explain_unknown));
+        let mut replies = result.unwrap_or_else(|error| vec![error]);
         if may_fail_together {
             replies = Series::spread(replies, count).collect();
             for (reply, (command, words)) in replies.iter_mut().zip(&commands) {

@@ -1,9 +1,7 @@
 //! Data moves in from Redis, out to it, and between the modes.
 
-use std::io::{self, Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::fs;
 use std::path::Path;
-use std::{fs, thread};
 
 use crate::connection::Connection;
 use crate::{Single, run};
@@ -24,35 +22,6 @@ pub fn restore(file: &Path, node: &Single) {
     node.connect().expect(&[("flushall", "OK")]);
     let (code, text) = transfer("restore", file, node, &[]);
     assert!(code == 0, "{text}");
-}
-
-/// Returns a port on which a node seems to be of a release without large keys.
-fn hide_large_keys(node: &Single) -> u16 {
-    const KNOWN: &[u8] = b"DYNAMO.EXTEND";
-    const UNKNOWN: &[u8] = b"DYNAMO.ABSENT";
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (port, node_port) = (listener.local_addr().unwrap().port(), node.port);
-    let forward = |mut client: TcpStream, mut server: TcpStream| {
-        let mut buffer = vec![0; 1 << 16];
-        while let Ok(length @ 1..) = client.read(&mut buffer) {
-            // The name begins a request, and the client waits for each reply.
-            let start = &mut buffer[..length.min(64)];
-            if let Some(at) = start.windows(KNOWN.len()).position(|it| it == KNOWN) {
-                start[at..][..KNOWN.len()].copy_from_slice(UNKNOWN);
-            }
-            server.write_all(&buffer[..length])?;
-        }
-        server.shutdown(Shutdown::Both)
-    };
-    thread::spawn(move || {
-        for mut client in listener.incoming().flatten() {
-            let mut server = TcpStream::connect(("127.0.0.1", node_port)).unwrap();
-            let (from, to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
-            thread::spawn(move || forward(from, to));
-            thread::spawn(move || io::copy(&mut server, &mut client));
-        }
-    });
-    port
 }
 
 /// Checks the keys of the samples, except for the stream.
@@ -91,7 +60,7 @@ fn a_consistent_cluster_takes_the_samples_and_its_own_backups_of_each_kind() {
 }
 
 #[test]
-fn a_leaderless_cluster_names_the_streams_and_writes_backups_that_earlier_releases_read() {
+fn a_leaderless_cluster_names_the_streams_that_it_leaves_out() {
     let top = tempfile::tempdir().unwrap();
     let node = Single::start(&top.path().join("data"), &[]);
     let (cut, backup) = (top.path().join("cut"), top.path().join("backup"));
@@ -106,7 +75,7 @@ fn a_leaderless_cluster_names_the_streams_and_writes_backups_that_earlier_releas
         assert_has_sample(&mut node.connect());
     }
     assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
-    assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 2\n"));
+    assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 4\n"));
 }
 
 #[test]
@@ -199,18 +168,11 @@ fn a_leaderless_list_beyond_one_message_is_saved_and_restored() {
         assert_eq!(reply, (2 * number + 2).to_string());
     }
     assert_eq!(transfer("backup", &backup, &node, &[]).0, 0);
-    assert!(fs::read(&backup).unwrap().starts_with(b"synod archive 1 dynamo 3\n"));
     client.expect(&[("del list", "1")]);
     // A backup must not take the end of the key for the end of its elements.
     client.expect(&[("dynamo.piece list later", "WRONGTYPE")]);
 
-    // A cluster that cannot take the key keeps the one that it has.
     client.expect(&[("rpush list live", "1")]);
-    let earlier = format!("--endpoints=127.0.0.1:{}", hide_large_keys(&node));
-    let (code, text) = run(&["restore", backup.to_str().unwrap(), "--replace", &earlier]);
-    assert!(code != 0 && text.contains("these keys are too large: list"), "{text}");
-    client.expect(&[("llen list", "1"), ("lindex list 0", "live")]);
-
     assert_eq!(transfer("restore", &backup, &node, &["--replace"]).0, 0);
     client.expect(&[("llen list", "1060"), ("lindex list 0", "0"), ("lindex list -2", "529")]);
 }

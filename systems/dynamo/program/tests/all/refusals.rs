@@ -46,7 +46,7 @@ fn several_keys_conditions_pops_and_increments_of_floats_change_nothing() {
 
 #[test]
 fn commands_that_only_look_like_those_run() {
-    // A release without these refusals had this flag.
+    // The manual of release 5 shows this flag.
     let cluster = cluster(1, &["--refuse-cross-key"]);
     Connection::new(&cluster, 0).expect(&[
         ("set nx get", "OK"),

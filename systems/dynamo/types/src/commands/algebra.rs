@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::arguments::{at_least, error, integer, is, keyword, syntax_error, unknown_command};
+use super::arguments::{at_least, error, integer, is, keyword, syntax_error};
 use super::claims::{token_of, with_barrier};
 use super::command::Access::{Grow, Read};
 use super::command::{Command, Keys};
@@ -116,8 +116,7 @@ fn move_member(steps: &mut Steps, arguments: &[Bytes]) -> Result<Reply, Stop> {
     let replies = steps.attempt([with_barrier(source), steps.call("scard", to, &[])])?;
     if replies[0] == false.into() {
         return Ok(false.into());
-    } else if let Some(error) = replies.iter().find(|it| it.is_error() && **it != unknown_command())
-    {
+    } else if let Some(error) = replies.iter().find(|it| it.is_error()) {
         return Ok(error.clone());
     } else if replies[1] == false.into() || from == to {
         return Ok(replies[1].clone());

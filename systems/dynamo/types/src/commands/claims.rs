@@ -124,21 +124,15 @@ pub(super) fn is_claimed(object: View<'_>, position: &[u8], now: u64) -> bool {
     is_leased(object, &markers::claim(position), CLAIM_MILLIS, now)
 }
 
-/// Returns the token in a reply. A coordinator of format 1 or 2 has none, and could not remove only
-/// what was copied.
+/// Returns the token in a reply, or else the failure.
 pub(super) fn token_of(reply: &Reply) -> Result<&Bytes, Reply> {
     match reply {
         Reply::Bulk(token) => Ok(token),
-        _ => Err(Reply::Error(
-            "TRYAGAIN The node of this key runs an earlier version, at which a move can lose \
-             writes. Retry once all nodes are upgraded."
-                .into(),
-        )),
+        failure => Err(failure.clone()),
     }
 }
 
-/// Appends a barrier to a call. It releases a position that no element has, because every
-/// coordinator that has tokens knows that command.
+/// Appends a barrier to a call. It releases a position that no element has.
 pub(super) fn with_barrier(call: Call) -> Call {
     call.and(RELEASE_CLAIM, &[Bytes::new()])
 }

@@ -121,7 +121,7 @@ pub(super) fn lists_elements(name: &str) -> bool {
 /// Returns whether a command adds the same elements whatever its key holds.
 fn only_adds(name: &str, arguments: &[Bytes]) -> bool {
     match name {
-        "sadd" | "hset" | "hmset" | "lpush" | "rpush" | "undo lpop" | "undo rpop" => true,
+        "sadd" | "hset" | "hmset" | "lpush" | "rpush" => true,
         "pfadd" | hyperloglog::MERGE => true,
         "zadd" => arguments.first().is_some_and(is_score),
         _ => false,

@@ -37,9 +37,8 @@ pub(super) const COMMANDS: &[Command] = &[
     command("hsetex", -6, Grow, set_and_expire),
 ];
 
-/// The error for what [`needs_upgrade`].
-pub const NOT_UPGRADED: &str = "ERR Fields can expire only after a write for which all members \
-    were up, and ran a later program than release 4 without --hold-upgrade.";
+/// The error of an entry that [`needs_upgrade`] in a log of format 1.
+pub const NOT_UPGRADED: &str = "ERR No field can expire in a store of format 1.";
 
 // The replies for one field.
 const NO_FIELD: Reply = Reply::Integer(-2);
@@ -68,8 +67,7 @@ struct Options<'a> {
     fields: &'a [Bytes],
 }
 
-/// Returns whether a command lets fields expire, or reads their times. An earlier release would not
-/// execute it in the same way.
+/// Returns whether a command needs format 2, because it lets fields expire or reads their times.
 pub fn needs_upgrade(words: &[Bytes]) -> bool {
     match words {
         [name, _, _, value, ..] if is(name, "restore") || is(name, "dynamo.extend") => {

@@ -87,8 +87,6 @@ pub(super) fn check_growth(edit: &Edit, bytes: usize) -> Result<(), Reply> {
         Ok(())
     } else if edit.view().has_outage_markers() {
         Err(full_of_markers(limit))
-    } else if limit == MAX_KEY_BYTES {
-        Err(too_large("Beside a node of an earlier release, a key holds", limit, "Upgrade it"))
     } else {
         check_limit(usize::MAX, limit)
     }

@@ -43,12 +43,6 @@ pub(super) const COMMANDS: &[Command] = &[
     Command::key("lpos", -3, Read, find),
 ];
 
-/// The pushes with which an earlier version undoes the pop of a move. A full node takes them too.
-pub(super) const INTERNAL: &[Command] = &[
-    Command::key("undo lpop", 3, Write, |edit, it| push(edit, it, Left)),
-    Command::key("undo rpop", 3, Write, |edit, it| push(edit, it, Right)),
-];
-
 /// Adds values at one end of a key that is a list or empty.
 pub(super) fn append(edit: &mut Edit, values: impl Iterator<Item = Bytes>, end: End) {
     let rank = if end == Left { 0 } else { edit.view().length(List).saturating_sub(1) };

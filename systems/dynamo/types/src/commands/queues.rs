@@ -7,16 +7,13 @@ use core::slice::from_ref;
 
 use bytes::Bytes;
 
-use super::arguments::{at_least, error, is, keyword, syntax_error, unknown_command};
-use super::claims::{IS_TAKEN, LEASE_CLOCK};
+use super::arguments::{at_least, error, is, keyword, syntax_error};
+use super::claims::{IS_TAKEN, LEASE_CLOCK, token_of};
 use super::command::Access::{Grow, Write};
 use super::command::{Command, Keys};
 use super::float::milliseconds;
 use super::steps::{Call, Steps, Stop};
 use crate::reply::Reply;
-
-/// The most elements that other clients may take from a move without a claim.
-const MAX_ATTEMPTS: usize = 256;
 
 const TWO: Keys = Keys::Range(1, 2, 1);
 const BEFORE_TIMEOUT: Keys = Keys::Range(1, -2, 1);
@@ -127,10 +124,6 @@ fn pop_many(
 struct EndCommands {
     push: &'static str,
     claim: &'static str,
-    /// The argument of `LINDEX` for the outermost element.
-    index: &'static str,
-    /// The argument of `LREM` for the outermost occurrence.
-    count: &'static str,
 }
 
 /// Moves an element. The claim decides who gets it, and it leaves its list only after the push.
@@ -141,10 +134,8 @@ fn move_one(
     timeout: Option<&Bytes>,
 ) -> Result<Reply, Stop> {
     let commands = |end: &[u8]| match keyword(end, &["left", "right"]) {
-        "left" => Ok(EndCommands { push: "lpush", claim: "claim left", index: "0", count: "1" }),
-        "right" => {
-            Ok(EndCommands { push: "rpush", claim: "claim right", index: "-1", count: "-1" })
-        }
+        "left" => Ok(EndCommands { push: "lpush", claim: "claim left" }),
+        "right" => Ok(EndCommands { push: "rpush", claim: "claim right" }),
         _ => Err(syntax_error()),
     };
     let source = commands(ends.map_or(b"right", |it| &it[0]))?;
@@ -157,13 +148,7 @@ fn move_one(
         _ => {}
     }
     let start = steps.attempt([steps.call(source.claim, from, &[]).and(LEASE_CLOCK, &[])])?;
-    let claimed = match &start[0] {
-        Reply::Array(claimed) => claimed,
-        reply if *reply == unknown_command() => {
-            return move_without_claim(steps, (from, &source), (to, &target));
-        }
-        reply => return Ok(reply.clone()),
-    };
+    let Reply::Array(claimed) = &start[0] else { return Ok(start[0].clone()) };
     let [Reply::Bulk(value), Reply::Bulk(position), Reply::Bulk(token)] = &claimed[..] else {
         return Ok(Reply::Null);
     };
@@ -173,8 +158,7 @@ fn move_one(
     Ok(Reply::Bulk(value.clone()))
 }
 
-/// Removes an element that its destination has, and fails if another client may have it too. A
-/// coordinator of an earlier release cannot tell that.
+/// Removes an element that its destination has, and fails if another client may have it too.
 fn remove_claimed(
     steps: &mut Steps,
     key: &Bytes,
@@ -182,9 +166,7 @@ fn remove_claimed(
     start: &Reply,
 ) -> Result<(), Stop> {
     let removal = [position.clone(), token.clone()];
-    let Reply::Bulk(start) = start else {
-        return steps.run("remove claimed", key, &removal).map(drop);
-    };
+    let start = token_of(start)?;
     let question = steps.call(IS_TAKEN, key, &[position.clone(), start.clone()]);
     match steps.attempt([question.and("remove claimed", &removal)])? {
         [_, failure @ Reply::Error(_)] => Err(failure.clone().into()),
@@ -194,27 +176,6 @@ fn remove_claimed(
         }
         _ => Ok(()),
     }
-}
-
-/// Moves an element from a coordinator of format 1 or 2. The removal decides who gets it, and the
-/// other clients take their copies back.
-fn move_without_claim(
-    steps: &mut Steps,
-    (from, source): (&Bytes, &EndCommands),
-    (to, target): (&Bytes, &EndCommands),
-) -> Result<Reply, Stop> {
-    for _ in 0..MAX_ATTEMPTS {
-        let Reply::Bulk(value) = steps.run("lindex", from, &[source.index.into()])? else {
-            return Ok(Reply::Null);
-        };
-        steps.run(target.push, to, from_ref(value))?;
-        let removal = steps.run("lrem", from, &[source.count.into(), value.clone()]);
-        if *removal.map_err(Stop::after_copy)? == Reply::Integer(1) {
-            return Ok(Reply::Bulk(value.clone()));
-        }
-        steps.run("lrem", to, &[target.count.into(), value.clone()]).map_err(Stop::after_copy)?;
-    }
-    Err(error("Other clients have taken each element first. Retry, or upgrade all nodes.").into())
 }
 
 fn push_or_undo(steps: &mut Steps, push: Call, undo: Call) -> Result<(), Stop> {

@@ -1,7 +1,7 @@
 //! `DUMP` and `RESTORE`, and the commands that move a large key in pieces.
 //!
 //! `RESTORE` takes Redis' payloads and [our own](super::dump). `DUMP` returns Redis' only with a
-//! leader. Without one, nodes and backups of earlier releases depend on getting our own.
+//! leader. Without one, it returns our own, which moves and backups read.
 
 use alloc::vec::Vec;
 
@@ -42,7 +42,7 @@ pub(super) const INTERNAL: &[Command] =
 const NO_PIECES: &str = "without a leader, DYNAMO.PIECE returns a large key piece by piece";
 
 /// The cursor at which `DYNAMO.PIECE` returns the concurrent values of a string, one by one and the
-/// latest first. Earlier releases reply `WRONGTYPE`.
+/// latest first.
 pub const SIBLINGS_CURSOR: &[u8] = b"siblings";
 
 /// The most bytes and the most items that `DUMP` returns without a leader. No larger reply fits
@@ -84,7 +84,7 @@ fn restore(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     Ok(Reply::ok())
 }
 
-/// Decodes our own payload. An earlier release takes one with times of fields for damaged.
+/// Decodes our own payload. In a log of format 1, one with times of fields counts as damaged.
 fn decode_own(edit: &Edit, payload: &Bytes) -> Result<Value, Reply> {
     if has_field_times(payload) && !edit.is_upgraded() {
         return Err(malformed());
@@ -175,12 +175,12 @@ fn sibling(edit: &Edit, place: &[u8]) -> Option<Vec<Bytes>> {
 }
 
 /// Adds a piece to a collection, given the number of items in the earlier pieces. For a string, a
-/// piece is its latest sibling. Replies with 0 if the key has ended since its first piece. An empty
-/// piece asks whether keys may be large.
+/// piece is its latest sibling. Replies with 0 if the key has ended since its first piece. With an
+/// empty piece, `restore` of release 5 asks whether keys may be large.
 fn extend(edit: &mut Edit, arguments: &[Bytes]) -> Outcome {
     let earlier = integer(&arguments[0])?;
     if arguments[1].is_empty() && !edit.is_serial() {
-        return Ok((edit.max_collection_bytes() > MAX_KEY_BYTES).into());
+        return Ok(true.into());
     }
     let value = decode_own(edit, &arguments[1])?;
     match edit.kind() {

@@ -36,7 +36,7 @@ pub fn is_writing_script(words: &[Bytes]) -> bool {
     matches!(words, [name, _, ..] if name == WRITING)
 }
 
-/// Replies as a program without scripts does.
+/// Replies for a node without an engine.
 fn lacks_engine(_: &mut Edit, _: &[Bytes]) -> Outcome {
     Err(unknown_command())
 }

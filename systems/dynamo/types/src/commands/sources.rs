@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::arguments::{Outcome, type_error, unknown_command};
+use super::arguments::{Outcome, type_error};
 use super::command::Access::Read;
 use super::command::Command;
 use super::dump::{Value, whole};
@@ -65,10 +65,6 @@ pub(super) fn read(
     let types = Bytes::from(if kind == Kind::SortedSet { SORTED } else { "" });
     let calls = keys.iter().map(|key| steps.call(DUMP_SMALL, key, core::slice::from_ref(&types)));
     let replies = steps.attempt(Vec::from_iter(calls))?;
-    // A coordinator of an earlier release knows neither command.
-    if replies.contains(&unknown_command()) {
-        return read_whole(steps, keys, kind);
-    }
     let mut sources = parse_all(replies, kind)?;
     let bounding = match operation {
         Operation::Intersection => (0..keys.len()).min_by_key(|at| sources[*at].length),

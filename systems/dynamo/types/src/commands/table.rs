@@ -54,7 +54,6 @@ const GROUPS: &[(Group, &[Command])] = &[
 
 /// The commands that only plans use.
 const INTERNAL: &[&[Command]] = &[
-    lists::INTERNAL,
     sorted_sets::INTERNAL,
     fence::INTERNAL,
     sources::INTERNAL,

@@ -118,9 +118,6 @@ impl Target<'_> {
         if state[0].is_error() {
             return Err(state[0].clone().into());
         }
-        if state[0] != Reply::Null {
-            token_of(&state[2])?;
-        }
         let is_written = self.write(steps, state)?;
         if is_written == Some(true) {
             let target = Target { replaces: true, ..*self };

@@ -15,7 +15,7 @@ use crate::splice::{Splice, extended};
 /// The limits and the measured sizes of a write.
 #[derive(Clone, Default)]
 pub(super) struct Sizes {
-    /// The size above which a key is large, if all replicas can take such keys.
+    /// The size above which a key is large, if the write allows such keys.
     threshold: Option<usize>,
     /// The size of its own versions, as [`crate::Object::bytes`] counts.
     pub added: usize,
@@ -24,8 +24,8 @@ pub(super) struct Sizes {
 }
 
 impl Edit<'_> {
-    /// Lets a collection exceed [`MAX_KEY_BYTES`], and lets the change [have
-    /// shorthand](Change::has_shorthand). It clears a key that has more than `bytes` at once.
+    /// Lets a collection exceed [`MAX_KEY_BYTES`], and lets the change have a clearing or a
+    /// [`Splice`]. It clears a key that has more than `bytes` at once.
     pub fn enable_large_keys(&mut self, bytes: usize) {
         self.sizes.threshold = Some(bytes);
     }

@@ -41,8 +41,8 @@ impl<'a> Edit<'a> {
         Edit { serial: Some(Serial::default()), ..Edit::of(target, author) }
     }
 
-    /// Says whether all replicas run a later program than release 4. Only then can the fields of a
-    /// hash expire, and a write that changes nothing counts as in Redis.
+    /// Says whether the log has reached format 2. Only then can the fields of a hash expire, and a
+    /// write that changes nothing counts as in Redis.
     ///
     /// # Panics
     /// It has not begun with [`Edit::compact`].

@@ -16,10 +16,10 @@ use bytes::Bytes;
 use model::Fingerprint;
 
 use crate::causality::{Dot, VersionVector};
+use crate::earlier_formats::ledger::{best_resolution, missed_amount};
 use crate::entry::{Change, Content, Entry, Field, Kind, Stamp, Version};
 use crate::few::Few;
 use crate::flags::Flag;
-use crate::ledger::{best_resolution, missed_amount};
 use crate::tree::Tree;
 use crate::{markers, memory};
 pub use packed::Summary;

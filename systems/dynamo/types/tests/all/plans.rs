@@ -17,15 +17,6 @@ impl Keys {
         call.commands.iter().map(|words| key.execute(words)).collect()
     }
 
-    /// Answers as a coordinator of format 1 or 2, which lacks the internal commands.
-    fn answer_outdated(&mut self, call: &Call) -> Vec<Reply> {
-        let mut call = call.clone();
-        for words in call.commands.iter_mut().filter(|words| find(&words[0]).is_none()) {
-            words[0] = "unknown".into();
-        }
-        self.answer(&call)
-    }
-
     fn run(&mut self, line: &str) -> String {
         self.run_with(line, |keys, _, call| keys.answer(call))
     }
@@ -153,44 +144,6 @@ fn opposite_moves_lose_nothing() {
             });
             assert_eq!(keys.run("exists a b"), "1", "{there}, step {moment}");
         }
-    }
-}
-
-#[test]
-fn a_list_loses_no_element_at_a_coordinator_of_an_earlier_format() {
-    for failing in 0..6 {
-        let mut keys = Keys::default();
-        keys.run("rpush a x");
-        keys.run_with("rpoplpush a b", |keys, step, call| {
-            if step < failing { keys.answer_outdated(call) } else { vec![error("failed")] }
-        });
-        assert_ne!(keys.run("exists a b"), "0", "step {failing}");
-    }
-}
-
-#[test]
-fn a_move_and_a_pop_get_different_elements_at_a_coordinator_of_an_earlier_format() {
-    for moment in 0..6 {
-        let mut keys = Keys::default();
-        keys.run("rpush a x y");
-        let moved = keys.run_with("lmove a b left right", |keys, step, call| {
-            if step == moment {
-                assert_eq!(keys.run("lpop a"), "x");
-            }
-            keys.answer_outdated(call)
-        });
-        assert_eq!([moved, keys.run("lrange b 0 -1"), keys.run("llen a")], ["y", "[y]", "0"]);
-    }
-}
-
-#[test]
-fn other_moves_are_refused_at_a_coordinator_of_an_earlier_format() {
-    for command in ["rename a b", "smove a b x"] {
-        let mut keys = Keys::default();
-        keys.run("sadd a x");
-        let reply = keys.run_with(command, |keys, _, call| keys.answer_outdated(call));
-        assert!(reply.starts_with("TRYAGAIN"), "{reply}");
-        assert_eq!([keys.run("exists a"), keys.run("exists b")], ["1", "0"]);
     }
 }
 

@@ -16,8 +16,6 @@ struct Keys {
     objects: BTreeMap<Bytes, Arc<Object>>,
     /// The bytes of all replies to the requests of plans.
     read: usize,
-    /// Whether it lacks the commands that dump a part, as an earlier release does.
-    is_outdated: bool,
 }
 
 impl Keys {
@@ -29,11 +27,8 @@ impl Keys {
     fn answer(&mut self, call: &Call) -> Vec<Reply> {
         let object = self.objects.entry(call.key.clone()).or_default();
         let mut replies = Vec::new();
-        for mut words in call.commands.clone() {
-            if self.is_outdated && words[0].starts_with(b"dump ") {
-                words[0] = "unknown".into();
-            }
-            replies.push(execute(&words, &mut Edit::serial(object, 1, 1, 1)));
+        for words in &call.commands {
+            replies.push(execute(words, &mut Edit::serial(object, 1, 1, 1)));
         }
         self.read += replies.iter().map(Reply::bytes).sum::<usize>();
         replies
@@ -70,12 +65,6 @@ fn an_intersection_or_a_difference_reads_only_what_its_small_source_has() {
         assert!(keys.read < most, "{line} reads {} bytes", keys.read);
     }
     assert!(keys.run("sinter none scored").to_string().starts_with("WRONGTYPE"));
-}
-
-#[test]
-fn an_intersection_works_at_coordinators_of_an_earlier_release() {
-    let mut keys = Keys { is_outdated: true, ..Keys::with_sets() };
-    assert_eq!(keys.run("sinter many few").to_string(), "[1 2]");
 }
 
 #[test]

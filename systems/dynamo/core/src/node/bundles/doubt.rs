@@ -163,7 +163,7 @@ impl Node {
         let is_awaited = is_judge && !doubt.verdicts.contains_key(&node);
         // Its offers may still show that this node's directory is an older copy.
         let has_offered = self.exchanges.get(&node).is_none_or(|it| it.has_offered);
-        if is_awaited && self.is_ready && has_offered && self.reads_bundles(node) {
+        if is_awaited && self.is_ready && has_offered && self.can_reach(node) {
             self.send_bundle(node, doubt.bundle.clone(), out);
         }
     }
@@ -225,7 +225,6 @@ impl Node {
             doubt.began = self.ticks;
         }
         let age = self.ticks - doubt.began;
-        self.greet_all(out);
         if is_retry(age) {
             self.send_staged(out);
         }
@@ -256,7 +255,7 @@ impl Node {
         let Doubt { bundle, verdicts, judged_at, .. } = doubt;
         let replicas = || bundle.tickets.iter().map(|ticket| ticket.node);
         let waited = judged_at.map_or(0, |tick| self.ticks - tick);
-        let patience = |node| if self.reads_bundles(node) { SILENCE_TICKS } else { FORCE_TICKS };
+        let patience = |node| if self.can_reach(node) { SILENCE_TICKS } else { FORCE_TICKS };
         let is_settled = |node| verdicts.contains_key(&node) || waited >= patience(node);
         let may_force = if self.has_new_members(doubt) {
             self.exchanges.keys().all(|node| verdicts.contains_key(node))

@@ -1,7 +1,4 @@
-//! The messages about bundles. Release 4 and earlier ones know none.
-//!
-//! So an origin first *greets* each member with a probe of a partition that does not exist. An
-//! earlier program answers that as any other probe, and a later one with [`BundleMessage::Hello`].
+//! The messages about bundles.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -11,18 +8,15 @@ use core::fmt::{self, Display};
 use model::{NodeId, Out};
 use serde::{Deserialize, Serialize};
 
-use crate::key::{Key, Partition};
+use crate::key::Key;
 use crate::node::{Message, Node};
 use crate::store::{Bundle, BundledWrite};
-
-/// The partition in a greeting. The two higher ones ask about files and about the time.
-pub(in crate::node) const BUNDLE_GREETING: Partition = Partition::MAX - 2;
 
 /// A message about a bundle, which it names by its number. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[allow(missing_docs)] // Each variant explains its fields.
 pub enum BundleMessage {
-    /// The answer to a greeting, from the start with this number.
+    /// The answer to a greeting of release 5, from the start with this number.
     Hello { boot: u64 },
     /// Asks to watch some keys, instead of the sender's earlier ones.
     Watch { bundle: u64, view: u64, keys: Vec<Key> },
@@ -73,10 +67,6 @@ impl BundleMessage {
 }
 
 impl Node {
-    pub(in crate::node) fn answer_bundle_greeting(&self, from: NodeId, out: &mut Out<Self>) {
-        out.send(from, BundleMessage::Hello { boot: self.boot }.into());
-    }
-
     pub(in crate::node) fn take_bundle_message(
         &mut self,
         from: NodeId,
@@ -84,10 +74,7 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         match message {
-            BundleMessage::Hello { boot } => {
-                self.bundles.greeted.insert(from, boot);
-                self.send_staged(out);
-            }
+            BundleMessage::Hello { .. } => {}
             BundleMessage::Watch { bundle, view, keys } => {
                 self.answer_watch(from, bundle, view, keys, out);
             }
@@ -105,20 +92,6 @@ impl Node {
             BundleMessage::OnlyReads { operation } => self.bundles.watches.excuse(operation),
             BundleMessage::Unfinished => self.continue_merge(from, out),
         }
-    }
-
-    /// Returns whether all members are known to read these messages, and greets the others.
-    pub(super) fn greet_all(&self, out: &mut Out<Self>) -> bool {
-        let unknown = self.peers.keys().filter(|node| !self.reads_bundles(**node));
-        for node in unknown.clone().filter(|it| self.can_reach(**it) && self.runs_current(**it)) {
-            out.send(*node, Message::Probe { operation: 0, partition: BUNDLE_GREETING, root: 0 });
-        }
-        unknown.count() == 0
-    }
-
-    /// Returns whether a member can be reached, and its current start has answered a greeting.
-    pub(super) fn reads_bundles(&self, node: NodeId) -> bool {
-        self.can_reach(node) && self.bundles.greeted.get(&node) == Some(&self.boot_of(node))
     }
 }
 

@@ -68,7 +68,7 @@
 //! - A forced bundle is abandoned. Each of its writes merges with those that its key has got
 //!   meanwhile, and can lose to them. Large keys take several frames, in the order of the writes.
 //! - An origin that reaches no replica stays in doubt. It then refuses writes of the keys even with
-//!   W = 1. A replica that runs release 4 again counts as lost.
+//!   W = 1.
 //! - It also stays in doubt if one replica is wiped and the other is lost, until that returns or is
 //!   removed. So does one that has restarted, if the members have changed and one of them is lost.
 //! - Two older copies are a write quorum that has forgotten. Markers protect no key from that.
@@ -96,7 +96,6 @@ use crate::key::Key;
 use crate::request::{BundleOutcome, Quorum, Request};
 use crate::roster::Stage;
 use crate::store::{Bundle, Record, Ticket};
-pub(super) use message::BUNDLE_GREETING;
 pub use message::{BundleMessage, Verdict};
 
 /// The W of a bundle: the origin, and the replica that stores it.
@@ -119,8 +118,6 @@ pub(super) struct Bundles {
     /// Its last bundle, for a replica whose refusal arrives after the commit.
     committed: Option<Arc<Bundle>>,
     watches: watches::Watches,
-    /// The start of each member that is known to read a [`BundleMessage`].
-    greeted: BTreeMap<NodeId, u64>,
     paused_until: u64,
     /// The writes that it has committed in bundles since its start.
     pub write_count: u64,
@@ -173,10 +170,8 @@ impl Node {
         mut requests: Vec<Request>,
         out: &mut Out<Self>,
     ) {
-        let may_begin = self.bundles.is_idle()
-            && self.ticks >= self.bundles.paused_until
-            && self.may_bundle()
-            && self.greet_all(out);
+        let may_begin =
+            self.bundles.is_idle() && self.ticks >= self.bundles.paused_until && self.may_bundle();
         requests.truncate(if may_begin { self.count_fitting(&requests) } else { 0 });
         let mut keys = Vec::from_iter(requests.iter().map(|request| request.key.clone()));
         keys.truncate(self.count_plain(&keys));

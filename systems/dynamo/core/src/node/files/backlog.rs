@@ -51,7 +51,8 @@ impl Node {
         }
         self.files.backlogs.reported_at = report;
         for node in self.exchanges.keys().filter(|node| self.can_reach(**node)) {
-            self.send_or_greet(*node, FileMessage::Backlog(report.is_some()), out);
+            // Harmless to forget: the report expires.
+            out.send(*node, FileMessage::Backlog(report.is_some()).into());
         }
     }
 

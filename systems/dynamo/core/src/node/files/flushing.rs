@@ -43,7 +43,7 @@ const PAUSE_TICKS: u64 = 10;
 pub(super) struct Flushes {
     /// Whether a flush may be due although the dirty keys are within their share.
     needs_review: bool,
-    /// The least size of the dirty keys since the start. An earlier release had all keys in memory,
+    /// The least size of the dirty keys since the start. A log before format 8 has all keys,
     /// and writers need not wait until those are in files.
     least_flushable: usize,
     /// The file of each replica's last flush since the start. Later files have higher numbers.

@@ -9,9 +9,10 @@ use core::mem;
 
 use model::{NodeId, Out};
 
-use super::message::{FileMessage, GREETING};
+use super::message::FileMessage;
 use super::scans::Purpose;
 use crate::key::{Key, Partition};
+use crate::node::previous_release::FILE_GREETING;
 use crate::node::{Message, Node, Outline, Page, Transfer};
 use crate::store::{Slot, State};
 
@@ -216,7 +217,7 @@ fn keeps_order(message: &Message) -> bool {
         || page_of(message).is_some()
         || match message.without_warning() {
             Message::Checked { news: Some(_), .. } | Message::Transfer(_) => true,
-            Message::Probe { partition, .. } => *partition != GREETING,
+            Message::Probe { partition, .. } => *partition != FILE_GREETING,
             Message::Files(message) => matches!(**message, FileMessage::Question(_)),
             _ => false,
         }

@@ -1,8 +1,4 @@
-//! The messages between nodes that have files of format 9 or later.
-//!
-//! The number of a start has no bit left to announce them. So a node *greets* a member before the
-//! first one: it sends a probe of a partition that does not exist. An earlier program answers that
-//! as any other probe, and a later one with [`FileMessage::Hello`].
+//! The messages about files.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -12,17 +8,14 @@ use dynamo_types::VersionVector;
 use model::{NodeId, Out};
 use serde::{Deserialize, Serialize};
 
-use crate::key::{Key, Partition};
+use crate::key::Key;
 use crate::node::{Message, Node};
 use crate::store::{Condition, State};
-
-/// The partition in a greeting.
-pub(in crate::node) const GREETING: Partition = Partition::MAX;
 
 /// A message between nodes with files. A new variant goes at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum FileMessage {
-    /// The answer to a greeting.
+    /// The answer to a greeting of release 5.
     Hello,
     /// Whether so many messages wait at the sender that its writers should wait too.
     Backlog(bool),
@@ -64,31 +57,6 @@ pub struct Excerpt {
 }
 
 impl Node {
-    /// Sends a message if its receiver is known to read it. Otherwise greets that node.
-    pub(super) fn send_or_greet(&self, to: NodeId, message: FileMessage, out: &mut Out<Self>) {
-        if !self.is_greeted(to) {
-            if self.runs_current(to) {
-                out.send(to, Message::Probe { operation: 0, partition: GREETING, root: 0 });
-            }
-        } else if matches!(message, FileMessage::Question(_)) {
-            // It follows the earlier writes of this node, which the answer then has.
-            out.send_durable(to, message.into());
-        } else {
-            out.send(to, message.into());
-        }
-    }
-
-    pub(in crate::node) fn answer_greeting(&mut self, from: NodeId, out: &mut Out<Self>) {
-        if self.files.is_enabled {
-            self.files.greeted.insert(from, self.boot_of(from));
-            out.send(from, FileMessage::Hello.into());
-        }
-    }
-
-    pub(super) fn is_greeted(&self, node: NodeId) -> bool {
-        self.files.greeted.get(&node) == Some(&self.boot_of(node))
-    }
-
     pub(in crate::node) fn take_file_message(
         &mut self,
         from: NodeId,
@@ -96,10 +64,7 @@ impl Node {
         out: &mut Out<Self>,
     ) {
         match message {
-            FileMessage::Hello => {
-                self.files.greeted.insert(from, self.boot_of(from));
-                self.ask_for_excerpt(from, out);
-            }
+            FileMessage::Hello => {}
             // A `StoredNode` has asked for it, and takes it.
             FileMessage::Time { .. } => {}
             FileMessage::Backlog(is_long) => self.note_backlog(from, is_long, out),

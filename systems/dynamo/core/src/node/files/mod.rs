@@ -62,7 +62,6 @@ use served::Output;
 use super::{Node, micros};
 use crate::key::Partition;
 use crate::store::{Layering, Record};
-pub(super) use message::GREETING;
 pub use message::{Excerpt, FileMessage, Question};
 use scans::{Scan, Scanned};
 
@@ -77,8 +76,6 @@ pub(super) struct FileWork {
     is_enabled: bool,
     /// Whether an operator lets repairs give up the writes that no member can read.
     accepts_loss: bool,
-    /// The start of each member that is known to read a [`FileMessage`].
-    greeted: BTreeMap<NodeId, u64>,
     loads: loading::Loads,
     inbox: inbox::Inbox,
     scans: scans::Scans,

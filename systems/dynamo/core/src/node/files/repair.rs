@@ -27,8 +27,8 @@
 //!
 //! The [amendment](crate::store::Amendment) of an unreadable row counts as unreadable too.
 //!
-//! A session does not notice a lost write. A member of format 8 gives no answer. A damaged key that
-//! has grown beyond 30 MiB on the other nodes stays damaged until it shrinks or is deleted there.
+//! A session does not notice a lost write. A damaged key that has grown beyond 30 MiB on the other
+//! nodes stays damaged until it shrinks or is deleted there.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -44,9 +44,6 @@ use super::message::{Excerpt, FileMessage, Question};
 use crate::key::Partition;
 use crate::node::{Mutant, Node, is_retry};
 use crate::store::{Condition, Hole, Layering, Patch, Salvaged};
-
-/// The ticks for which a step waits for a member that has not answered a greeting.
-const GREETING_TICKS: u64 = 4;
 
 /// The repairs of a node. One step runs at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -115,13 +112,14 @@ impl Node {
     }
 
     /// Sends the current question to a member, if that has not answered.
-    pub(super) fn ask_for_excerpt(&self, to: NodeId, out: &mut Out<Self>) {
+    fn ask_for_excerpt(&self, to: NodeId, out: &mut Out<Self>) {
         if let Some(step) = &self.files.repairs.step
             && !step.is_reading
             && step.silent.contains(&to)
             && self.can_reach(to)
         {
-            self.send_or_greet(to, FileMessage::Question(step.question.clone()), out);
+            // It follows the earlier writes of this node, which the answer then has.
+            out.send_durable(to, FileMessage::Question(step.question.clone()).into());
         }
     }
 
@@ -154,9 +152,7 @@ impl Node {
         };
         let Some(replica) = self.store.replicas().get(&step.partition) else { return };
         if self.original(step).is_none() {
-            let may_be_greeted = self.ticks - step.asked_at < GREETING_TICKS;
-            let mut reachable = step.silent.iter().filter(|node| self.can_reach(**node));
-            if reachable.any(|node| may_be_greeted || self.is_greeted(*node)) {
+            if step.silent.iter().any(|node| self.can_reach(*node)) {
                 return;
             }
             let is_condemned = replica.layers.is_condemned(step.question.first);

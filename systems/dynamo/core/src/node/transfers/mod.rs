@@ -57,11 +57,6 @@ impl Node {
         object.bytes() > self.settings.part_bytes
     }
 
-    /// Returns whether no member is known to run an earlier program.
-    pub(super) fn allows_large_keys(&self) -> bool {
-        self.peers.values().all(|peer| !peer.is_outdated())
-    }
-
     pub(super) fn take_transfer(&mut self, from: NodeId, message: Transfer, out: &mut Out<Self>) {
         match message {
             Transfer::Outline(outline) => _ = self.take_outline(from, outline, None, out),

@@ -103,10 +103,9 @@ impl Node {
     }
 
     /// Returns whether a state takes more than one step, because this node's key is large.
-    pub(in crate::node) fn needs_transfer(&self, from: NodeId, state: &State) -> bool {
+    pub(in crate::node) fn needs_transfer(&self, state: &State) -> bool {
         let (object, own) = self.store.get(&state.key);
         object.is_some_and(|it| self.is_large(it))
-            && self.runs_current(from)
             && !own.covers(&state.context)
             && !state.context.covers(&own)
     }

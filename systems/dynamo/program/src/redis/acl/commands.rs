@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use dynamo_types::Reply;
-use dynamo_types::commands::{error, integer, is, keyword, needs_upgrade};
+use dynamo_types::commands::{error, integer, is, keyword};
 
 use super::denials::Denials;
 use super::user::{DEFAULT, User, random_digits};
@@ -81,8 +81,6 @@ async fn set_user(client: &Client<'_>, name: &Bytes, rules: &[Bytes]) -> Result<
         for rule in rules {
             let result = if has_flag && is(rule, "nopass") {
                 Err("--requirepass gives this user a password")
-            } else if client.caller.front.holds_upgrade && names_new_command(rule) {
-                Err("With --hold-upgrade, a rule can name only the commands of release 4")
             } else {
                 user.apply(rule)
             };
@@ -105,14 +103,6 @@ async fn set_user(client: &Client<'_>, name: &Bytes, rules: &[Bytes]) -> Result<
     }
     details.login = login;
     result
-}
-
-/// Returns whether release 4 would not understand a rule, and so deny its user everything.
-fn names_new_command(rule: &Bytes) -> bool {
-    const NEW: [&str; 4] = ["dynamo.follow", "dynamo.log", "dynamo.snapshot", "dynamo.users"];
-    let [b'+' | b'-', target @ ..] = &rule[..] else { return false };
-    let name = target.split(|byte| *byte == b'|').next().unwrap_or_default();
-    NEW.iter().any(|new| is(name, new)) || needs_upgrade(&[rule.slice_ref(name)])
 }
 
 /// Returns a user with the password of `--requirepass`, if that applies to it.

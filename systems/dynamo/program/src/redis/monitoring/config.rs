@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use dynamo_consistent::{Call, Notifications, Response};
 use dynamo_types::Reply;
-use dynamo_types::commands::{error, is, keyword};
+use dynamo_types::commands::{is, keyword};
 
 use super::info::gauge;
 use super::statistics::Statistics;
@@ -45,12 +45,7 @@ async fn set(front: &Front, pairs: &[[Bytes; 2]]) -> Result<Reply, Reply> {
         let mut changed = lock(&front.settings).clone();
         changed.set(&front.limits, pairs)?;
         if let Some(notifications) = changed.notifications {
-            let letters = notifications.to_string();
-            // Release 4 would publish no event at all.
-            if front.holds_upgrade && !letters.chars().all(|it| "gxeKE".contains(it)) {
-                return Err(error("With --hold-upgrade, the only classes are g, x and e."));
-            }
-            front.cluster.store_setting(Notifications::NAME, letters).await?;
+            front.cluster.store_setting(Notifications::NAME, notifications.to_string()).await?;
         }
     }
     lock(&front.settings).set(&front.limits, pairs)

@@ -14,7 +14,7 @@ use dynamo_types::{Reply, Tree};
 use super::guard::{self, Target};
 use super::library::{self, Library};
 use super::syntax::{Command, Run, parse};
-use crate::redis::caller::{Caller, explain_unknown};
+use crate::redis::caller::Caller;
 use crate::redis::decoder::Words;
 use crate::redis::errors::unexpected;
 use crate::redis::mailbox::lock;
@@ -78,7 +78,7 @@ impl Caller<'_> {
         if !sent.is_empty() {
             replies = self.execute(self.key(name), sent).await?.into_iter();
         }
-        let mut reply = || replies.next().map_or_else(unexpected, explain_unknown);
+        let mut reply = || replies.next().unwrap_or_else(unexpected);
         Ok(refusals.into_iter().map(|refusal| refusal.unwrap_or_else(&mut reply)).collect())
     }
 

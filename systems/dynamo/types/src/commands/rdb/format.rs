@@ -16,7 +16,7 @@ pub const MAX_VERSION: u16 = 14;
 /// The version of Valkey 9, which has continued from 11.
 pub const VALKEY_VERSION: u16 = 80;
 
-/// The highest version that `RESTORE` takes. Earlier releases must run a log in the same way.
+/// The highest version that `RESTORE` takes. A stored log must always run in the same way.
 pub const MAX_PAYLOAD_VERSION: u16 = 12;
 
 /// The version of Redis 7.0, which streams need, and that of Redis 5 and 6.

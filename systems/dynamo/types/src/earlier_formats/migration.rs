@@ -5,12 +5,12 @@
 
 use alloc::vec::Vec;
 
+use super::ledger::{Line, lines};
 use crate::causality::{Actor, Dot};
 use crate::counters::{Counter, deadline, own_deadline};
 use crate::entry::{Content, Stamp, Version};
 use crate::fences::{has_receipt, is_fenced_before};
 use crate::flags::Flag;
-use crate::ledger::{Line, lines};
 use crate::markers::{self, Outage};
 use crate::object::number;
 use crate::outage::{precedes, removals};
