@@ -30,7 +30,7 @@ BARE, NARROW, WIDE = "$1", "$1::int2::int", "$1::float8::int"
 PAIRS = [(NARROW, WIDE), (BARE, NARROW), (NARROW, BARE), (BARE, BARE)]
 # Each release runs some statements in which PostgreSQL finds no type, or two.
 AMBIGUOUS = ("42P08", "42P18")
-# PostgreSQL finds a type for which an operator is missing. Release 4 finds these types.
+# PostgreSQL finds a type for which an operator is missing. Synod finds these types.
 RELEASED = {
     "SELECT concat(2, s), format('%s', 2), s || $1, json_build_array(2) FROM t WHERE a = $1": [20],
     "UPDATE t SET s = 2, a = k + $1 RETURNING $1": [23],

@@ -146,11 +146,11 @@ pub enum Record {
     Flushed(Flushed, Vec<(Bounds, i64)>),
     /// A replica's memtable with a commit's staged writes is sealed for the flush to this file.
     StagedSealed(RangeId, CommitId, FileId),
-    /// All members know the staging of large commits.
+    /// A mark in the logs of release 5 and earlier ones, which has no effect.
     Upgraded,
     /// A memtable of the state that is being received is sealed for the flush to this file.
     IncomingSealed(RangeId, TreeId, FileId),
-    /// All members have run release 5, so no node of an earlier release may join.
+    /// A second mark in the logs of release 5, which has no effect.
     Finalized,
 }
 
@@ -204,7 +204,6 @@ impl Display for Reply {
             Reply::Keys(Ok(Response::Committed(at))) => write!(f, "committed at {}", at.0),
             Reply::Keys(Ok(Response::Now(from, to))) => write!(f, "now {}..{}", from.0, to.0),
             Reply::Keys(Ok(Response::Done)) => f.write_str("done"),
-            Reply::Keys(Ok(Response::IsUpgraded(answer))) => write!(f, "upgraded: {answer}"),
             Reply::Keys(Ok(Response::Mark(mark))) => write!(f, "mark {mark}"),
             Reply::Keys(Ok(Response::Locks(locks))) => write!(f, "{} locks", locks.held.len()),
             Reply::Keys(Ok(Response::RangeStarts(keys))) => write!(f, "{} starts", keys.len()),

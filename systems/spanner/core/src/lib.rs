@@ -80,7 +80,7 @@
 //! - The pieces and pages of one call have a window, but those of different calls share none. Many
 //!   large calls at once can fill the queue to a peer; the dropped messages are then sent again.
 //! - The records have a format number, `spanner::FORMAT`. A node refuses to start from a log of a
-//!   later format, and an upgraded cluster removes a node of an earlier release that joins it.
+//!   later format.
 #![cfg_attr(not(feature = "lab"), no_std)]
 extern crate alloc;
 

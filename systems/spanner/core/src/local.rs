@@ -1,6 +1,7 @@
 //! The state that all roles of a node share.
 
 use model::NodeId;
+use served::Version;
 
 use crate::locality::Localities;
 use crate::mutant::Mutant;
@@ -20,25 +21,17 @@ pub struct Local {
     pub scanner: Scanner,
     pub routes: Routes,
     pub localities: Localities,
-    /// Whether all members know the staging of large commits.
-    pub may_stage: bool,
-    /// Whether all members are known to read the commands and messages of format 6.
-    pub may_use_format_6: bool,
+    /// The cluster's version, as far as this node knows.
+    pub version: Version,
     /// The keys that its leaders had locked by their hashes at the last tick.
     pub hashed_locks: usize,
 }
 
 impl Local {
-    /// Returns the number of changes from which a piece is packed, if all members can read that.
-    pub fn packed_from(&self) -> Option<usize> {
-        self.may_use_format_6.then_some(self.settings.batches.packed_changes)
-    }
-
     /// Returns the size of a commit above which its writes are staged. Until then they stay in
     /// memory. A short one takes about four times its size there, unless it is packed.
     pub fn unstaged_bytes(&self) -> u64 {
-        let shares = if self.may_use_format_6 { self.settings.batches.unstaged_shares } else { 1 };
-        self.settings.memory_bytes / 64 * shares as u64
+        self.settings.memory_bytes / 64 * self.settings.batches.unstaged_shares as u64
     }
 }
 

@@ -1,7 +1,7 @@
 //! Where the nodes are, and how close the replicas of a range are to each other.
 //!
 //! Each node publishes its own locality, and nobody stores it. So a locality can be unknown, after
-//! a restart or during an upgrade.
+//! a restart.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

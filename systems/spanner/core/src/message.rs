@@ -101,15 +101,18 @@ impl Waiter {
     pub(crate) const YIELDING: Timestamp = Timestamp(u64::MAX);
 }
 
-/// The locks that a read takes, if those are not all.
+/// The way in which a read takes its locks, unless that is the usual one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Attempt {
-    /// Those that are free. It skips the other reads.
+    /// It takes those that are free, and skips the other reads.
     Take,
-    /// None. It skips the same reads.
+    /// It takes none, and skips the same reads.
     Peek,
-    /// Those of the reads that find a row. It waits for them. Release 4 does not know it.
+    /// It waits for those of the reads that find a row.
     Present,
+    /// It waits for all, and finds no row that has been replaced after this time. A node of
+    /// release 5 cannot decode it.
+    Lasting(Timestamp),
 }
 
 /// What other nodes need to place replicas and to collect versions.
@@ -117,7 +120,7 @@ pub enum Attempt {
 pub struct Status {
     pub replicas: u64,
     pub leaders: u64,
-    /// The size of its replicas in MiB, its reach, and a bit for each feature that it knows.
+    /// The size of its replicas in MiB, and from bit 44 on its reach and its flags.
     pub mebibytes: u64,
     /// The oldest time that its clients have recently read.
     pub hold: Option<Timestamp>,
@@ -125,39 +128,11 @@ pub struct Status {
 }
 
 impl Status {
-    /// The bit in `mebibytes` of a node that knows patient transactions. Earlier versions could not
-    /// decode another field, but they shift this bit out.
-    pub const KNOWS_PATIENCE: u64 = 1 << 63;
+    /// The bits that tell a node of release 5 that the sender knows all its features. Without
+    /// them, that node stops using some, or removes the sender.
+    pub(crate) const FEATURES: u64 = 0b1110_1111 << 56;
 
-    /// The bit of a node that knows the feed and [`RangeRequest::Unlock`].
-    pub const KNOWS_FEED: u64 = 1 << 62;
-
-    /// The bit of a node that knows [`RangeRequest::Downgrade`].
-    pub const KNOWS_DOWNGRADE: u64 = 1 << 61;
-
-    /// The bit of a node that knows [`Message::Locality`] and [`Message::StaleRead`].
-    pub const KNOWS_LOCALITY: u64 = 1 << 57;
-
-    /// The bit of a node that knows [`Step::Stage`], and its commands and parts.
-    pub const KNOWS_STAGING: u64 = 1 << 56;
-
-    /// The bit of a node that knows the stored formats of release 5.
-    pub(crate) const KNOWS_RELEASE_5: u64 = 1 << 58;
-
-    /// The bit of a node that knows that all members have run release 5.
-    pub(crate) const IS_FINALIZED: u64 = 1 << 59;
-
-    /// The bit of a node that has a joined member which may still run release 4.
-    pub(crate) const AWAITS_JOINED: u64 = 1 << 60;
-
-    pub const FEATURES: u64 = Status::KNOWS_PATIENCE
-        | Status::KNOWS_FEED
-        | Status::KNOWS_DOWNGRADE
-        | Status::KNOWS_LOCALITY
-        | Status::KNOWS_STAGING
-        | Status::KNOWS_RELEASE_5;
-
-    /// The place and the limit of the reach. All versions shift the bits from here on out.
+    /// The place and the limit of the reach.
     const REACH_SHIFT: u32 = 44;
     const MAX_REACH: u64 = (1 << 10) - 1;
 
@@ -184,7 +159,7 @@ impl Status {
         Status { mebibytes: self.mebibytes | Status::DEAF, ..self }
     }
 
-    /// Returns the number of members that the node talks with, or 0 for an earlier release.
+    /// Returns the number of members that the node talks with.
     pub(crate) fn reach(&self) -> u64 {
         (self.mebibytes >> Status::REACH_SHIFT) & Status::MAX_REACH
     }
@@ -194,11 +169,7 @@ impl Status {
     }
 
     pub fn bytes(&self) -> u64 {
-        (self.mebibytes & !Status::FEATURES) << 20
-    }
-
-    pub fn knows(&self, feature: u64) -> bool {
-        self.mebibytes & feature != 0
+        self.mebibytes << 20
     }
 }
 
@@ -257,8 +228,7 @@ pub struct Reads {
     pub locker: Option<(Contender, Lock)>,
     /// The time that they read. With locks, no commit up to this time may change what they return.
     pub at: Timestamp,
-    /// The gateway's `latest` at the start of the call. With locks, a time before `at` is that of
-    /// [`spanner_keys::View::Lasting`]: release 5 could not decode another field.
+    /// The gateway's `latest` at the start of the call.
     pub now: Timestamp,
     pub known: Timestamp,
     pub reads: Vec<Read>,

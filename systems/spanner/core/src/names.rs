@@ -20,8 +20,7 @@ pub struct TransactionId {
 }
 
 impl TransactionId {
-    /// Returns whether the transaction is [`PATIENT`]. That is a part of its name, so the logs and
-    /// the messages of earlier versions carry it.
+    /// Returns whether the transaction is [`PATIENT`]. That is a part of its name.
     pub fn is_patient(self) -> bool {
         self.number & PATIENT != 0
     }

@@ -75,9 +75,8 @@ fn check(request: &Request) -> Result<(), Refusal> {
         }
         Request::Split(it) => key(it),
         Request::RangeStarts(it) => span(it),
-        Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::IsUpgraded => Ok(()),
-        Request::HasFeed | Request::Mark | Request::Unlock(..) | Request::Locks(_) => Ok(()),
-        Request::HasDowngrade | Request::Downgrade(..) | Request::HasRelease5 => Ok(()),
+        Request::Abort(_) | Request::Withdraw(_) | Request::Now | Request::Mark => Ok(()),
+        Request::Unlock(..) | Request::Downgrade(..) | Request::Locks(_) => Ok(()),
     }
 }
 
@@ -171,14 +170,10 @@ impl Display for Operation {
             Request::Abort(number) => write!(f, "abort {number}"),
             Request::Withdraw(number) => write!(f, "withdraw {number}"),
             Request::Now => f.write_str("now"),
-            Request::IsUpgraded => f.write_str("is upgraded"),
-            Request::HasFeed => f.write_str("has feed"),
             Request::Mark => f.write_str("mark"),
             Request::Unlock(transaction, mark) => {
                 write!(f, "unlock {} since {mark}", transaction.number)
             }
-            Request::HasDowngrade => f.write_str("has downgrade"),
-            Request::HasRelease5 => f.write_str("has release 5"),
             Request::Downgrade(transaction, mark) => {
                 write!(f, "downgrade {} since {mark}", transaction.number)
             }

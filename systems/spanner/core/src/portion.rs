@@ -81,7 +81,7 @@ impl Portion {
         &mut self,
         range: &Span,
         limit: usize,
-        packed_from: Option<usize>,
+        packed_from: usize,
     ) -> Option<(Span, Writes, Vec<Claim>)> {
         let changes = self.cut_changes(range, limit, packed_from);
         let next = self.first_key().filter(|key| range.contains(key));
@@ -105,12 +105,12 @@ impl Portion {
     }
 
     /// Removes the first block if it fits as it is, or else the first changes up to the next block.
-    fn cut_changes(&mut self, range: &Span, limit: usize, packed_from: Option<usize>) -> Changes {
+    fn cut_changes(&mut self, range: &Span, limit: usize, packed_from: usize) -> Changes {
         let first = self.first_key().filter(|key| range.contains(key)).cloned();
         let is_next = |block: &mut Packed| first.as_ref() == Some(&block.summary().first);
         if let Some(block) = self.blocks.pop_front_if(is_next) {
             let fits = range.contains(&block.summary().last) && Changes::weight_of(&block) <= limit;
-            if fits && packed_from.is_some() {
+            if fits {
                 return Changes::Packed(block);
             }
             for change in Change::unpack(&block).into_iter().rev() {

@@ -27,9 +27,11 @@ pub struct Batches {
     pub(crate) named_pieces: usize,
     /// The pieces of a commit that are in flight at a time.
     pub(crate) pieces: usize,
+    /// The most pieces of a commit in one round. It is at most each of those two numbers.
+    pub votes: usize,
     /// The changes from which a piece is packed.
     pub(crate) packed_changes: usize,
-    /// The 64ths of [`Settings::memory_bytes`] above which a commit of packed pieces is staged.
+    /// The 64ths of [`Settings::memory_bytes`] above which a commit is staged.
     pub(crate) unstaged_shares: usize,
     /// The requests of a read that are in flight at a time.
     pub(crate) reads: usize,
@@ -68,6 +70,7 @@ impl Batches {
         // With the longest keys, their spans have 1 MiB.
         named_pieces: 32,
         pieces: 64,
+        votes: 32,
         // From here on, a memtable takes them as whole blocks.
         packed_changes: 32,
         // 128 MiB, or three million short index entries.
@@ -105,6 +108,7 @@ impl Batches {
         Batches {
             named_pieces: served.named_pieces.min(limit),
             pieces: served.pieces.min(limit),
+            votes: served.votes.min(limit),
             packed_changes: served.packed_changes.min(limit),
             unstaged_shares: served.unstaged_shares.min(limit),
             reads: served.reads.min(limit),

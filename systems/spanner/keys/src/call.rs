@@ -44,26 +44,18 @@ pub enum Request {
     /// Lets a transaction's call in flight fail with [`Refusal::Busy`] as soon as it waits for a
     /// lock, and returns [`Response::Done`]. After a read, the transaction keeps its locks.
     Withdraw(TransactionNumber),
-    /// Returns [`Response::IsUpgraded`].
-    IsUpgraded,
-    /// Returns [`Response::IsUpgraded`], for [`Request::Unlock`] and for the [feed](crate::feed).
-    HasFeed,
     /// Returns [`Response::Mark`].
     Mark,
     /// Releases the locks that a transaction has taken after a mark, and returns
-    /// [`Response::Done`]. A lock stays if it has passed to another leader, if it has merged with
-    /// an earlier one, or if a node is not upgraded.
+    /// [`Response::Done`]. A lock stays if it has passed to another leader, or if it has merged
+    /// with an earlier one.
     Unlock(Transaction, u64),
     /// Returns [`Response::Locks`]. It lists each lock of the keys with this prefix.
     Locks(Bytes),
     /// Returns [`Response::RangeStarts`].
     RangeStarts(Span),
-    /// Returns [`Response::IsUpgraded`], for [`Request::Downgrade`] and for the parts of SQL's
-    /// catalog that came with it.
-    HasDowngrade,
     /// Makes a transaction's exclusive locks shared, and returns [`Response::Done`]. It concerns
-    /// only the leaders at which the transaction has asked for a lock after this mark, and has no
-    /// effect if a node is not upgraded.
+    /// only the leaders at which the transaction has asked for a lock after this mark.
     Downgrade(Transaction, u64),
     /// Passes some writes of a commit that is too large for one call. The last part is like
     /// [`Request::Commit`], for the writes of all parts. Any other one locks and prepares its
@@ -81,8 +73,6 @@ pub enum Request {
         /// Its place among the parts.
         part: Part,
     },
-    /// Returns [`Response::IsUpgraded`], for the stored formats that release 4 lacks.
-    HasRelease5,
 }
 
 /// The place of a [`Request::CommitPart`].
@@ -167,9 +157,6 @@ pub enum Response {
     Now(Timestamp, Timestamp),
     /// Any other call has succeeded.
     Done,
-    /// Whether all nodes run a version that knows [patient](crate::PATIENT) transactions. Until
-    /// then, those have none of their guarantees.
-    IsUpgraded(bool),
     /// A number that tells the node's later calls from its earlier ones.
     Mark(u64),
     /// The locks that the node knows of.

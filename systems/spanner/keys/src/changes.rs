@@ -3,7 +3,7 @@
 //! It returns all that the commits between two times have written within a span. It is a read at
 //! the later time, so it waits for the same prepared transactions, and any leader can continue it.
 //! It fails with [`Refusal::TooOld`](crate::Refusal::TooOld) if a change may have been collected.
-//! All nodes must run release 5. A call with such a scan has no other kind of read.
+//! A call with such a scan has no other kind of read.
 
 use alloc::vec::Vec;
 

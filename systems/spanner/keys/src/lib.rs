@@ -44,7 +44,7 @@ pub type TransactionNumber = u64;
 pub const PATIENT: TransactionNumber = 1 << 63;
 
 /// The bit in the number of a *gate*, a patient transaction that never commits. It gets each lock
-/// at once, and its locks delay only the younger transactions. All nodes must run release 5.
+/// at once, and its locks delay only the younger transactions.
 pub const GATE: TransactionNumber = 1 << 62;
 
 /// The number of a client at its node, or 0 for none. While a call of a session waits, none of its
@@ -102,12 +102,12 @@ pub enum View {
     /// this time has written one of its keys.
     Unchanged(SessionNumber, Timestamp),
     /// Like `Locked`, but a read that finds nothing takes no lock, and waits only as `Strong` does.
-    /// A row that is [replaced](View::Lasting) during the call counts as missing. While a node runs
-    /// release 4, it is `Locked`.
+    /// A row that is [replaced](View::Lasting) during the call counts as missing.
     Present(Transaction, Lock),
     /// Like `Locked`, for a [`PATIENT`] transaction that has seen some rows at this time. A
     /// [`Read::Get`] finds nothing if its row has been *replaced* since: a commit has removed that
-    /// key, or the same key followed by one or two zeros. A leader of release 5 finds the new row.
+    /// key, or the same key followed by one or two zeros. Until the cluster has version 6, it is
+    /// `Locked`.
     Lasting(Transaction, Lock, Timestamp),
 }
 
@@ -188,9 +188,9 @@ pub struct Scan {
     pub is_reversed: bool,
     /// The greatest number of rows that it returns.
     ///
-    /// With 0, a forward scan passes all its keys in its first range, and reads none. All nodes
-    /// must run release 5. With [`View::Present`] it then waits for the holders that are older than
-    /// its transaction. That wait blocks no other request, and is the first victim of a deadlock.
+    /// With 0, a forward scan passes all its keys in its first range, and reads none. With
+    /// [`View::Present`] it then waits for the holders that are older than its transaction. That
+    /// wait blocks no other request, and is the first victim of a deadlock.
     pub limit: u32,
     /// A program for [`Filters`], which runs at the replica.
     pub filter: Option<Bytes>,

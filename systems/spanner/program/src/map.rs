@@ -74,6 +74,10 @@ impl Map for Ranges {
         self.node.status().health().check_room().err().map(|why| why.to_string())
     }
 
+    fn is_upgrading(&self) -> bool {
+        self.node.status().version() < served::Version::CURRENT
+    }
+
     fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
         Some(&self.files)
     }

@@ -25,6 +25,10 @@ pub trait Map: Send + Sync {
     fn lack_of_room(&self) -> Option<String> {
         None
     }
+    /// Returns whether the cluster still has version 5, so that a node may run that release.
+    fn is_upgrading(&self) -> bool {
+        false
+    }
     /// Returns the place for temporary files. Without one, a statement must fit into its memory.
     fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {
         None

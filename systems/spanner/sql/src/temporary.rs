@@ -1,9 +1,8 @@
 //! Drops the temporary schemas of sessions that have ended.
 //!
 //! The definitions of a temporary schema are stored like any other. So are the rows that their
-//! session has no room for, and those of a node of an earlier release. Its node drops the schema
-//! when its session ends, and renews its lease until then. Any node drops a schema whose lease has
-//! ended, because its node is gone.
+//! session has no room for. Its node drops the schema when its session ends, and renews its lease
+//! until then. Any node drops a schema whose lease has ended, because its node is gone.
 //!
 //! A schema is dropped about a second after the end of its session, or after the commit of its
 //! `DISCARD TEMP`. A lease lasts five minutes.

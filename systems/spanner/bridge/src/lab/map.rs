@@ -109,18 +109,11 @@ impl ModelMap {
                 let arrival = now + self.delay();
                 self.replies.insert((arrival, id), (node, Ok(Response::Now(time, time))));
             }
-            Request::IsUpgraded | Request::HasDowngrade | Request::HasRelease5 => {
-                self.replies.insert((now, id), (node, Ok(Response::IsUpgraded(true))));
-            }
             Request::RangeStarts(_) => {
                 self.replies.insert((now, id), (node, Ok(Response::RangeStarts(Vec::new()))));
             }
             // The model has none of these calls, and its clients need none.
-            Request::HasFeed
-            | Request::Mark
-            | Request::Unlock(..)
-            | Request::Downgrade(..)
-            | Request::Locks(_) => {
+            Request::Mark | Request::Unlock(..) | Request::Downgrade(..) | Request::Locks(_) => {
                 let refusal = Refusal::Unavailable("the model lacks this call".into());
                 self.replies.insert((now, id), (node, Err(refusal)));
             }

@@ -50,10 +50,6 @@ pub(super) const MAX_FULL_PIECES: usize = 4;
 /// The bytes that a transaction with removals may set on a full node, such as a table's new schema.
 const SMALL_BYTES: u64 = 64 << 10;
 
-/// The greatest limit of a transaction that a release without staging has accepted. It replaces a
-/// greater one until all nodes are upgraded.
-const MAX_UNSTAGED_LIMIT: u64 = 2 << 30;
-
 /// A call that commits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Commit {
@@ -297,16 +293,15 @@ impl Gateway {
                 continue;
             };
             let route = self.route(local.routes.find(start))?;
-            let piece = portion.cut(&route.span, limit, local.packed_from())?;
+            let piece = portion.cut(&route.span, limit, local.settings.batches.packed_changes)?;
             match &commit.anchor {
                 // The span of a later part's piece can cover the anchor too.
                 Some(anchor) if piece.0.contains(anchor) && commit.last.is_none() => {
                     commit.last = Some(piece)
                 }
                 anchor => {
-                    let is_staged = local.may_stage
-                        && commit.size.weight > local.unstaged_bytes()
-                        && !piece.1.changes.is_empty();
+                    let is_staged =
+                        commit.size.weight > local.unstaged_bytes() && !piece.1.changes.is_empty();
                     let step = if is_staged { Step::Stage } else { Step::Prepare };
                     let step = anchor.clone().map_or(Step::Validate, step);
                     self.send_piece(commit, (route, step), piece, requests, cx);
@@ -388,15 +383,11 @@ impl Size {
         self.has_removals |= writes.has_removals();
         let Size { weight, bytes, has_removals, fullest } = *self;
         let limit = settings.max_transaction_bytes;
-        let (limit, remedy) = match cx.local.may_stage || limit <= MAX_UNSTAGED_LIMIT {
-            true => (limit, "raise --max-transaction-bytes"),
-            false => (MAX_UNSTAGED_LIMIT, "upgrade all nodes"),
-        };
         if weight > limit {
             let more = if is_partial(&operation.request) { " or more" } else { "" };
             return Err(Refusal::TooLarge(format!(
                 "The transaction has {weight} bytes{more}. The limit is {limit}; divide it, or \
-                 {remedy}."
+                 raise --max-transaction-bytes."
             )));
         }
         let is_exempt = bytes == 0 || bytes <= SMALL_BYTES && has_removals;

@@ -26,7 +26,7 @@ use truetime::{Status, TrueTime};
 
 use crate::interface::{Parent, Reply, Timer};
 use crate::local::{Counts, Local};
-use crate::message::{self, Answer, Message, RangeRequest, RequestId};
+use crate::message::{Answer, Message, RangeRequest, RequestId};
 use crate::mutant::Mutant;
 use crate::names::RangeId;
 use crate::operation::Operation;
@@ -52,7 +52,6 @@ pub struct Context<'a, P: Parent> {
     pub groups: &'a Groups<Range>,
     pub engine: &'a mut Engine,
     pub time: &'a TrueTime,
-    pub statuses: &'a BTreeMap<NodeId, message::Status>,
     /// The size of the replicas on the fullest node.
     pub fullest: u64,
     pub counts: &'a mut Counts,
@@ -159,12 +158,7 @@ impl Gateway {
             | Request::CommitPart { transaction, .. }
             | Request::Unlock(transaction, _)
             | Request::Downgrade(transaction, _) => (Some(transaction.number), transaction.session),
-            Request::Now
-            | Request::Split(_)
-            | Request::IsUpgraded
-            | Request::HasFeed
-            | Request::HasDowngrade
-            | Request::HasRelease5 => (None, 0),
+            Request::Now | Request::Split(_) => (None, 0),
         };
         if let Some(number) = transaction {
             self.begin_call(number, session, id, cx);
@@ -342,10 +336,10 @@ impl Gateway {
         let mut ending = ending.or_else(|| self.start(&mut task, cx));
         if ending.is_none() {
             ending = match &mut task.job {
-                Job::Read(reading) => match self.admit_changes(reading, cx.local) {
-                    Ok(()) => self.send_reads(reading, &mut task.requests, cx),
-                    Err(refusal) => Some((Err(refusal), Timestamp(0))),
-                },
+                Job::Read(reading) => {
+                    self.hold_changes(reading, cx.local);
+                    self.send_reads(reading, &mut task.requests, cx)
+                }
                 Job::Commit(commit) => self.send_pieces(commit, &mut task.requests, cx),
                 Job::Unlock(unlocking) => self.send_unlocks(unlocking, &mut task.requests, cx),
                 Job::Split(key) if task.requests.flights.is_empty() => {
@@ -418,16 +412,8 @@ impl Gateway {
             Request::Unlock(transaction, since) | Request::Downgrade(transaction, since) => {
                 let owner = cx.name(transaction.number);
                 let visited = open.map(|open| open.visited.clone()).unwrap_or_default();
-                let unlocking = Unlocking::new(owner, *since, is_downgrade, visited);
-                if !cx.all_know(unlocking.feature())? {
-                    return Some((Ok(Response::Done), Timestamp(0)));
-                }
-                Job::Unlock(unlocking)
+                Job::Unlock(Unlocking::new(owner, *since, is_downgrade, visited))
             }
-            Request::HasDowngrade => return cx.tell_upgrade(message::Status::KNOWS_DOWNGRADE),
-            Request::HasRelease5 => return cx.tell_upgrade(message::Status::KNOWS_RELEASE_5),
-            Request::IsUpgraded => return cx.tell_upgrade(message::Status::KNOWS_PATIENCE),
-            Request::HasFeed => return cx.tell_upgrade(message::Status::KNOWS_FEED),
             Request::Abort(_)
             | Request::Withdraw(_)
             | Request::Mark
@@ -452,23 +438,6 @@ impl Gateway {
 impl<P: Parent> Context<'_, P> {
     fn is_mutant(&self, mutant: Mutant) -> bool {
         self.local.mutant == Some(mutant)
-    }
-
-    fn tell_upgrade(&self, feature: u64) -> Option<Ending> {
-        Some((Ok(Response::IsUpgraded(self.all_know(feature)?)), Timestamp(0)))
-    }
-
-    /// Returns whether all nodes know a feature, or `None` while a status is due.
-    fn all_know(&self, feature: u64) -> Option<bool> {
-        let mut is_upgraded = true;
-        for peer in self.groups.peers() {
-            match self.statuses.get(&peer) {
-                Some(status) => is_upgraded &= status.knows(feature),
-                None if self.groups.silence(peer)? > self.local.settings.groups.election => {}
-                None => return None,
-            }
-        }
-        Some(is_upgraded)
     }
 
     fn has_passed(&self, time: Timestamp) -> bool {

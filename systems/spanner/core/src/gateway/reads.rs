@@ -9,6 +9,7 @@ use core::mem;
 use bytes::Bytes;
 use lsm::tree::{Pins, Reader};
 use model::NodeId;
+use served::Version;
 use spanner_keys::changes::TimeBounds;
 use spanner_keys::{Lock, Page, Read, Refusal, Response, Timestamp, Transaction, View};
 
@@ -16,7 +17,7 @@ use super::{Context, Ending, Flight, Gateway, Requests};
 use crate::interface::Parent;
 use crate::local::Local;
 use crate::message::{
-    Answer, Attempt, Confirmation, EarlierLocks, Message, RangeRequest, Reads, RequestId, Status,
+    Answer, Attempt, Confirmation, EarlierLocks, Message, RangeRequest, Reads, RequestId,
 };
 use crate::mutant::Mutant;
 use crate::names::Contender;
@@ -29,9 +30,6 @@ use crate::work;
 /// follower that asks for the same changes again and again does not stop the collection for ever.
 const MAX_HELD_RETENTIONS: u32 = 10;
 
-const NOT_UPGRADED: &str =
-    "Changes cannot be read until all nodes run release 5. Upgrade and start each of them.";
-
 /// A call that reads.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Reading {
@@ -39,8 +37,6 @@ pub(super) struct Reading {
     attempt: Option<Attempt>,
     /// The time after which none of its keys may have changed.
     unchanged_since: Option<Timestamp>,
-    /// The time after which a replaced row counts as missing.
-    lasting_since: Option<Timestamp>,
     at: Timestamp,
     now: Timestamp,
     known: Timestamp,
@@ -80,13 +76,13 @@ impl Reading {
             attempt: match view {
                 View::Tried(..) => Some(Attempt::Take),
                 View::Peeked(..) => Some(Attempt::Peek),
-                View::Present(..) if cx.all_know(Status::KNOWS_RELEASE_5) == Some(true) => {
-                    Some(Attempt::Present)
+                View::Present(..) => Some(Attempt::Present),
+                View::Lasting(.., since) if cx.local.version >= Version::CURRENT => {
+                    Some(Attempt::Lasting(since))
                 }
                 _ => None,
             },
             unchanged_since: if let View::Unchanged(_, time) = view { Some(time) } else { None },
-            lasting_since: if let View::Lasting(.., time) = view { Some(time) } else { None },
             at,
             now,
             known,
@@ -192,8 +188,7 @@ impl Gateway {
             };
             let count = reading.todo.iter().take_while(fits).count();
             let places = Vec::from_iter(reading.todo.drain(..count));
-            let Reading { locker, at, known, .. } = *reading;
-            let now = reading.lasting_since.map_or(reading.now, |since| since.min(reading.now));
+            let Reading { locker, at, now, known, .. } = *reading;
             let reads = places.iter().map(|place| reading.reads[*place].clone()).collect();
             if let Some(open) = locker.and_then(|(it, _)| self.transactions.get_mut(&it.id.number))
             {
@@ -234,25 +229,16 @@ impl Gateway {
         Some((Ok(Response::Read { at, pages: mem::take(&mut reading.pages) }), reading.newest))
     }
 
-    /// Keeps the versions of a scan of changes while it waits. Fails if a node may lack that scan,
-    /// because that node would return rows instead.
-    pub(super) fn admit_changes(
-        &mut self,
-        reading: &Reading,
-        local: &Local,
-    ) -> Result<(), Refusal> {
+    /// Keeps the versions of a scan of changes while it waits.
+    pub(super) fn hold_changes(&mut self, reading: &Reading, local: &Local) {
         // A call does not mix such scans with other reads.
         let Some(TimeBounds { since, .. }) = reading.reads.first().and_then(TimeBounds::of) else {
-            return Ok(());
+            return;
         };
-        if !local.may_use_format_6 {
-            return Err(Refusal::Unavailable(NOT_UPGRADED.into()));
-        }
         let longest = local.settings.retention.saturating_mul(MAX_HELD_RETENTIONS);
         if u128::from(reading.at.0.saturating_sub(since.0)) <= longest.as_micros() {
             self.holds[0] = self.holds[0].into_iter().chain([since]).min();
         }
-        Ok(())
     }
 
     pub(super) fn take_pages(
@@ -327,11 +313,7 @@ impl Gateway {
         local: &Local,
     ) -> Option<Box<EarlierLocks>> {
         let (owner, _) = reading.locker?;
-        if route.leader == local.me
-            || owner.id.is_patient()
-            || reading.attempt.is_some()
-            || !local.may_use_format_6
-        {
+        if route.leader == local.me || owner.id.is_patient() || reading.attempt.is_some() {
             return None;
         }
         let mut earlier = EarlierLocks { ranges: Vec::new(), until: Timestamp(u64::MAX) };

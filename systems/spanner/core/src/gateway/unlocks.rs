@@ -7,7 +7,7 @@ use spanner_keys::{Response, Span, Timestamp};
 
 use super::{Context, Ending, Flight, Gateway, Requests};
 use crate::interface::Parent;
-use crate::message::{Answer, RangeRequest, Status};
+use crate::message::{Answer, RangeRequest};
 use crate::names::TransactionId;
 use crate::spans::Keys;
 
@@ -33,11 +33,6 @@ impl Unlocking {
         visited: Vec<Span>,
     ) -> Unlocking {
         Unlocking { owner, since, is_downgrade, todo: visited.clone(), visited, asked: Vec::new() }
-    }
-
-    /// Returns the bit that all nodes need for its requests.
-    pub fn feature(&self) -> u64 {
-        if self.is_downgrade { Status::KNOWS_DOWNGRADE } else { Status::KNOWS_FEED }
     }
 
     /// Lets all leaders be asked again, because a route has changed.

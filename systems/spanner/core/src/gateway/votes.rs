@@ -46,11 +46,7 @@ impl Rounds {
         let is_small = writes.weight() <= MAX_FULL_PIECES * local.settings.groups.part_bytes;
         let is_plain = writes.fences.is_empty()
             && writes.last_key().is_some_and(|last| !last.starts_with(feed::PREFIX));
-        if local.may_use_format_6 && !is_partial && is_small && is_plain {
-            Rounds::Undecided
-        } else {
-            Rounds::Two
-        }
+        if !is_partial && is_small && is_plain { Rounds::Undecided } else { Rounds::Two }
     }
 }
 
@@ -106,11 +102,11 @@ impl Gateway {
 fn cut_by_ranges<'a>(portion: &mut Portion, local: &'a Local) -> Vec<Routed<'a>> {
     let settings = &local.settings;
     let mut pieces = Vec::<Routed<'a>>::new();
-    while pieces.len() < settings.batches.pieces.min(settings.batches.named_pieces)
+    while pieces.len() < settings.batches.votes
         && let Some(route) = portion.start().and_then(|start| local.routes.find(start))
         && pieces.iter().all(|(earlier, _)| earlier.range != route.range)
         && let Some(piece) =
-            portion.cut(&route.span, settings.groups.part_bytes, local.packed_from())
+            portion.cut(&route.span, settings.groups.part_bytes, settings.batches.packed_changes)
     {
         pieces.push((route, piece));
     }

@@ -67,6 +67,14 @@ pub(super) fn check(
         if reads.locker.is_some_and(|(owner, _)| owner.id.is_gate()) {
             continue;
         }
+        if let (Some(Attempt::Lasting(since)), Read::Get(key)) = (attempt, read)
+            && contents.is_removed_after(key, since)
+        {
+            if page.rows.is_empty() {
+                continue;
+            }
+            require(since < head.horizon, "it finds a row that has been replaced")?;
+        }
         require(contents.check_page(read, at, page)? <= *newest, "it shows a later commit")?;
     }
     Ok(())
@@ -78,7 +86,7 @@ pub(super) fn is_locked(reads: &Reads, attempt: Option<Attempt>, page: &Page) ->
         _ if reads.locker.is_none() => false,
         Some(Attempt::Peek) => false,
         Some(Attempt::Present) => !page.rows.is_empty(),
-        Some(Attempt::Take) | None => true,
+        Some(Attempt::Take | Attempt::Lasting(_)) | None => true,
     }
 }
 

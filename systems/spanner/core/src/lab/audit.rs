@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use model::{Moment, NodeId};
 use protocols_order::raft;
+use served::Version;
 use spanner_keys::{Lock, Refusal, Response, Span, Timestamp};
 
 use super::answers;
@@ -397,7 +398,7 @@ impl Audit {
         match (request, answer) {
             (
                 RangeRequest::Read(reads)
-                | RangeRequest::Try(reads, Attempt::Take | Attempt::Present),
+                | RangeRequest::Try(reads, Attempt::Take | Attempt::Present | Attempt::Lasting(_)),
                 Answer::Read(..),
             ) => self.note_read(range, reign, reads.at),
             (RangeRequest::Piece(piece), Answer::Prepared(at)) if piece.step == Step::Validate => {
@@ -471,6 +472,12 @@ impl Audit {
             });
         }
     }
+}
+
+/// Checks that a node sends only what release 5 can decode, until it knows of the current version.
+pub(super) fn check_version(node: &Node, message: &Message) -> Verdict {
+    let is_new = matches!(message, Message::Request(.., RangeRequest::Try(_, Attempt::Lasting(_))));
+    require(!is_new || node.local.version >= Version::CURRENT, "a peer may run release 5")
 }
 
 const UNLOGGED: &str = "its log does not have that outcome";

@@ -81,6 +81,11 @@ impl<'a> Contents<'a> {
         Ok(if newest > head.horizon { newest } else { Timestamp(0) })
     }
 
+    /// Returns whether a commit after a time has removed a key.
+    pub(super) fn is_removed_after(&self, key: &Bytes, time: Timestamp) -> bool {
+        self.versions.iter().any(|it| it.key == *key && it.value.is_none() && it.at > time)
+    }
+
     /// Checks that the times in the head bound all versions, and that garbage awaits a collection.
     pub(super) fn check_times(&self) -> Verdict {
         let head = &self.range.head;

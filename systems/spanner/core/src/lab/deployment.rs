@@ -33,8 +33,8 @@ pub(super) struct Deployment {
     pub(super) failing_jobs: u32,
     /// One in this many steps of transactions begins a race, or none if it is 0.
     pub(super) races: u32,
-    /// Whether its peers seem to run release 4 until the faults heal.
-    pub(super) is_upgrading: bool,
+    /// One in this many ticks tells its node of the current version, or none if it is 0.
+    pub(super) upgrades: u32,
     /// Whether it has the served settings. Its states are then too large to copy at every step.
     pub(super) is_served: bool,
 }

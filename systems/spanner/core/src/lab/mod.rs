@@ -6,8 +6,8 @@
 //! go back to savepoints, commit in parts, or give their calls up. Meanwhile ranges split, merge
 //! and move. An operator adds members and learners, restarts and removes them, and loses their
 //! disks. Besides the simulator's faults, single kinds of messages are lost, delayed and repeated
-//! (`disturbance.rs`), and faults are aimed at single steps of commits (`races.rs`). In some runs
-//! an upgrade lasts until the faults heal (`upgrade.rs`).
+//! (`disturbance.rs`), and faults are aimed at single steps of commits (`races.rs`). Each node
+//! learns of the cluster's new version at its own time, or never.
 //!
 //! Most data is in files, on a disk that fills up (`disk.rs`). A node learns when its syncs are
 //! slow (`pace.rs`), and writes checkpoints while it runs.
@@ -70,7 +70,6 @@ mod script;
 mod server;
 mod session;
 mod survivors;
-mod upgrade;
 
 use std::time::Duration;
 
@@ -245,8 +244,11 @@ parameters! {
         /// One in this many steps of transactions meets a fault that is aimed at it. With 0, none
         /// does.
         races: u32 = 16 => [0, 5],
-        /// Whether each node takes its peers for nodes of release 4, until the faults heal.
-        upgrading: bool = false => [false, false, true],
+        /// The most ranges of a commit in one round. One with more takes two phases.
+        votes: usize = 32 => [32, 32, 1],
+        /// One in this many ticks tells a node that the cluster has the current version. With 0,
+        /// none does.
+        upgrades: u32 = 8 => [0, 64],
     }
 }
 
@@ -315,7 +317,7 @@ impl Exhibit for Server {
             slow_jobs,
             failing_jobs,
             races: if lab.own.served { 0 } else { lab.own.races },
-            is_upgrading: lab.own.upgrading && founders > 1,
+            upgrades: lab.own.upgrades,
             is_served: lab.own.served,
         })
     }
@@ -440,6 +442,8 @@ fn settings(tuning: &Tuning) -> Settings {
         tuning.batch.min(group_limits.batches_in_flight as usize) as u32;
     group_limits.transfers = tuning.batch.min(group_limits.transfers);
     group_limits.frame_bytes = tuning.frame_bytes;
+    let mut batches = Batches::at_most(tuning.batch);
+    batches.votes = batches.votes.min(tuning.votes);
     Settings {
         clock,
         groups,
@@ -460,7 +464,7 @@ fn settings(tuning: &Tuning) -> Settings {
         scrub_period: if tuning.rot { 20 } else { tiny.scrub_period },
         patience,
         long_poll: patience.div_ceil(2),
-        batches: Batches::at_most(tuning.batch),
+        batches,
         ..tiny
     }
 }

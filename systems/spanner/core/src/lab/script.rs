@@ -97,7 +97,8 @@ pub enum Step {
     Undo(Vec<Key>),
     /// Reads these keys under exclusive locks, and then makes its locks shared.
     Downgrade(Vec<Key>),
-    /// Reads a key, and locks it only if it has a value.
+    /// Reads a key, and locks it only if it has a value. A patient transaction locks an even key
+    /// anyway, but misses a row that has been replaced since its start.
     GetPresent(Key),
     /// Reads all values that some keys have got recently, as a listener does.
     Feed {

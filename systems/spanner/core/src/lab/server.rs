@@ -5,11 +5,11 @@ use std::mem;
 
 use model::{Choices, Effect, Moment, NodeId, Out, Process, Random};
 use protocols_order::raft;
-use served::{Connection, Exit, Input, Output, Peers, Served};
+use served::{Connection, Exit, Input, Output, Peers, Served, Version};
 use simulator::timed::MILLIS;
 use spanner_keys::Timestamp;
 
-use super::audit::{Audit, Reign};
+use super::audit::{Audit, Reign, check_version};
 use super::calls::Caller;
 use super::deployment::Deployment;
 use super::disk::{Drive, are_equal};
@@ -193,7 +193,7 @@ impl Server {
     /// Checks a message of the node, and tells the clients of each new leader, split and merge.
     fn observe_sent(&mut self, to: NodeId, message: &crate::Message, out: &mut Out<Self>) {
         let node = self.node.as_ref().expect("A node has sent it.");
-        let mut verdict = self.check_format(message);
+        let mut verdict = check_version(node, message);
         if !self.deployment.is_served {
             verdict = verdict.and(self.audit.check_rows((node, &self.drive), to, message));
         }
@@ -237,6 +237,11 @@ impl Server {
                 "In a rehearsal at {}, {why}.",
                 node.local.me
             )));
+        }
+        let odds = self.deployment.upgrades;
+        let is_behind = self.running().is_some_and(|node| node.local.version < Version::CURRENT);
+        if is_behind && odds > 0 && out.choose(odds) == odds - 1 {
+            self.report(Connection::Reached(Version::CURRENT), out);
         }
         let holding = self.running().filter(|node| node.gateway.hold().is_some());
         let horizons = holding.map(entries::horizons);
@@ -358,8 +363,7 @@ impl Server {
             Message::Node(from, to, _) if self.peers.removed.contains(&from) && from != to => {
                 out.send(address, Message::Refused(to, from));
             }
-            Message::Node(from, to, mut it) if self.runs(to) => {
-                self.backdate(&mut it);
+            Message::Node(from, to, it) if self.runs(to) => {
                 self.callers.insert(from);
                 if let crate::Message::Unlinked(files) = &it {
                     self.drive.note_durable(files);

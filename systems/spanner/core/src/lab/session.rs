@@ -132,7 +132,11 @@ impl Session {
             }
             (Some(Step::Get(keys) | Step::Undo(keys) | Step::Downgrade(keys)), _) => gets(keys),
             (Some(Step::GetPresent(key)), View::Locked(transaction, lock)) => {
-                let view = View::Present(transaction, lock);
+                let view = if transaction.is_patient() && key.is_multiple_of(2) {
+                    View::Lasting(transaction, lock, transaction.age)
+                } else {
+                    View::Present(transaction, lock)
+                };
                 return Request::Read { view, known, reads: gets(&[*key]) };
             }
             (Some(Step::Glance(keys)), _) => {

@@ -9,7 +9,6 @@
 //! ended or whose gateway is silent.
 //!
 //! Each lock remembers the call that has taken it, so a transaction can return to a savepoint.
-//! Only a leader of an earlier release forgets that number when it inherits the lock.
 //!
 //! Locks cover keys or spans, and are shared or exclusive. A scan locks the part that it has
 //! passed. Above 64 KiB of locks in one range, a transaction's further locks there become one

@@ -262,7 +262,11 @@ fn read_first(
 
 /// Returns the time after which a replaced row counts as missing, if these locking reads have one.
 fn lasting_since(reads: &Reads, attempt: Option<Attempt>) -> Option<Timestamp> {
-    (attempt == Some(Attempt::Present) || reads.now < reads.at).then_some(reads.now)
+    match attempt? {
+        Attempt::Present => Some(reads.now),
+        Attempt::Lasting(since) => Some(since),
+        Attempt::Take | Attempt::Peek => None,
+    }
 }
 
 /// Empties the page of a single key if its row has been replaced after a time.
@@ -286,7 +290,7 @@ fn drop_replaced(
 /// Returns whether a read with this result takes its lock, which is free.
 fn takes_lock(attempt: Option<Attempt>, page: &Page) -> bool {
     match attempt {
-        None | Some(Attempt::Take) => true,
+        None | Some(Attempt::Take | Attempt::Lasting(_)) => true,
         Some(Attempt::Peek) => false,
         Some(Attempt::Present) => !page.rows.is_empty(),
     }

@@ -109,7 +109,7 @@ impl Leader {
     fn propose_slice(&mut self, (commit, at): (CommitId, Timestamp), slice: Slice, local: &Local) {
         self.unstaging.step = Step::Proposed;
         let Slice { changes, rest } = slice;
-        let changes = Changes::new(changes, local.packed_from());
+        let changes = Changes::new(changes, local.settings.batches.packed_changes);
         let writes = Arc::new(Writes { changes, ..Writes::default() });
         self.propose(RangeCommand::Unstage { commit, at, writes, rest });
     }

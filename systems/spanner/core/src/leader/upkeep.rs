@@ -331,7 +331,6 @@ impl Leader {
         let horizon = horizon.min(limit);
         if is_due && horizon > head.horizon && !self.is_collecting {
             (self.is_collecting, self.floor) = (true, self.floor.max(horizon));
-            // A replica of an earlier release sweeps only as far as the command says.
             self.propose(RangeCommand::Collect(horizon, usize::MAX));
         }
     }

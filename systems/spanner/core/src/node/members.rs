@@ -191,10 +191,6 @@ impl Node {
             });
         }
         let is_member = |node| self.member.directory().is_some_and(|it| it.get(node).is_some());
-        let mut refused = self.upgrade.refused.iter().copied();
-        if leads && let Some(node) = refused.find(|it| is_member(*it) && !self.is_retired(*it)) {
-            return Some(ReplicatedCommand::Machine(RegistryCommand::Drain(node)));
-        }
         let clocks = &registry.clocks;
         // Any node may propose this change, because the leader may be one without the time.
         if self.time.is_settled() && self.time.voters().version == clocks.version {

@@ -13,13 +13,13 @@ mod ranges;
 mod readiness;
 mod serving;
 mod takeover;
-mod upgrade;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use groups::Groups;
 use model::{NodeId, Out};
+use served::Version;
 use spanner_keys::Filters;
 use truetime::TrueTime;
 
@@ -40,7 +40,6 @@ use files::Store;
 use large_commits::LargeCommits;
 use members::Chores;
 use nearby::Nearby;
-use upgrade::Upgrade;
 
 /// A node of Spanner.
 ///
@@ -62,7 +61,6 @@ pub struct Node {
     closing: Closing,
     nearby: Nearby,
     large_commits: LargeCommits,
-    upgrade: Upgrade,
     pub(crate) gateway: Gateway,
     pub(crate) leaders: BTreeMap<RangeId, Leader>,
     upkeep: Upkeep,
@@ -142,8 +140,7 @@ impl Node {
                 scanner,
                 routes,
                 localities,
-                may_stage: false,
-                may_use_format_6: false,
+                version: Version::PREVIOUS,
                 hashed_locks: 0,
             },
             stage: Stage::Starting,
@@ -152,7 +149,6 @@ impl Node {
             closing: Closing::default(),
             nearby: Nearby::default(),
             large_commits: LargeCommits::default(),
-            upgrade: Upgrade::default(),
             gateway: Gateway::default(),
             leaders: BTreeMap::new(),
             upkeep: Upkeep::default(),
@@ -196,8 +192,7 @@ impl Node {
         // The size of a dead node never falls.
         let live = statuses.iter().filter(|(node, _)| groups.is_live(**node));
         let fullest = live.map(|(_, status)| status.bytes()).fold(groups.size(), Ord::max);
-        let mut cx =
-            gateway::Context { local, groups, engine, time, statuses, fullest, counts, out };
+        let mut cx = gateway::Context { local, groups, engine, time, fullest, counts, out };
         run(&mut self.gateway, &mut cx);
     }
 

@@ -267,8 +267,7 @@ impl Node {
         }
         let demand = &leader.demand;
         let attractor = successors.clone().find(|node| Some(*node) == demand.attractor());
-        // A node from before the feed would give the range back for the balance.
-        if attractor.is_some_and(|node| self.status(node).knows(Status::KNOWS_FEED)) {
+        if attractor.is_some() {
             return attractor;
         } else if demand.keeps_leader(self.local.now) {
             return None;

@@ -6,7 +6,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use model::{NodeId, Out, Process};
-use served::{Exit, Input, Output};
+use served::{Connection, Exit, Input, Output};
 use spanner_keys::{Request, Response};
 use truetime::{Status, TrueTime};
 
@@ -48,8 +48,7 @@ impl Process for Node {
             Record::IncomingSealed(range, tree, file) => {
                 self.groups.edit_incoming(range, |range| range.seal(tree, file));
             }
-            Record::Upgraded => self.upgrade.has_staging = true,
-            Record::Finalized => self.upgrade.is_finalized = true,
+            Record::Upgraded | Record::Finalized => {}
             Record::Flushed(flushed, purged) => self.apply_flushed(&flushed, &purged),
         }
     }
@@ -59,9 +58,8 @@ impl Process for Node {
     }
 
     fn check_disk(&self, disk: &Node) -> Result<(), String> {
-        let stage = |it: &Node| (it.local.boot, it.upgrade.has_staging, it.upgrade.is_finalized);
-        if stage(disk) != stage(self) {
-            return Err("another start, or another stage of the upgrade".into());
+        if disk.local.boot != self.local.boot {
+            return Err("another start".into());
         }
         self.member.check_disk(&disk.member)?;
         self.time.check_disk(&disk.time)?;
@@ -103,6 +101,10 @@ impl Process for Node {
                 return self.upkeep.busy.extend(self.leaders.keys());
             }
             Input::Stop => Input::Stop,
+            Input::Connection(Connection::Reached(version)) => {
+                self.local.version = version;
+                return;
+            }
             Input::Connection(news) => Input::Connection(news),
             Input::Transfer(member) => Input::Transfer(member),
         };
@@ -119,7 +121,7 @@ impl Process for Node {
             Message::Started if from == self.local.me && self.stage == Stage::Starting => {
                 self.stage = Stage::Identifying;
             }
-            _ if !self.is_running() || self.refuses(from, &message) => {}
+            _ if !self.is_running() => {}
             Message::Ranges(message) => {
                 // A follower commits early by a message to itself.
                 let is_led = |id| self.leaders.contains_key(id);
@@ -213,15 +215,7 @@ impl Node {
         let start = Record::Start { format: FORMAT, boot: self.local.boot };
         let clock = self.time.records().into_iter().map(Record::Clock);
         let ranges = self.groups.checkpoint().map(Record::Ranges).chain(self.closing_records());
-        let upgraded = self.upgrade.has_staging.then_some(Record::Upgraded);
-        let finalized = self.upgrade.is_finalized.then_some(Record::Finalized);
-        [start]
-            .into_iter()
-            .chain(upgraded)
-            .chain(finalized)
-            .chain(clock)
-            .chain(member.map(Record::Member))
-            .chain(ranges)
+        [start].into_iter().chain(clock).chain(member.map(Record::Member)).chain(ranges)
     }
 
     /// Runs a handler of the clock.
@@ -303,7 +297,6 @@ impl Node {
         self.groups.tick(out);
         self.take_events(out);
         self.tick_ranges(out);
-        self.review_upgrade(out);
         self.tick_nearby(out);
         self.do_chores(out);
         self.has_filled = self.has_filled || self.holds_its_share();

@@ -211,7 +211,7 @@ impl Node {
         let status = Status {
             replicas: self.groups.count() as u64,
             leaders: self.leaders.len() as u64,
-            mebibytes: (self.groups.size() >> 20) | Status::FEATURES | self.upgrade_bits(),
+            mebibytes: (self.groups.size() >> 20) | Status::FEATURES,
             hold: self.gateway.hold(),
             // A node whose disk fails gives its leaderships away too, and gets none.
             is_stopping: matches!(self.stage, Stage::Stopping(_)) || self.engine.is_stuck(),
@@ -234,15 +234,13 @@ impl Node {
     }
 
     pub(super) fn take_status(&mut self, from: NodeId, status: Status, out: &mut Out<Node>) {
-        if self.admit(from, status, out) && self.statuses.insert(from, status).is_none() {
+        if self.statuses.insert(from, status).is_none() {
             self.send_locality(from, out);
         }
     }
 
     fn send_locality(&self, to: NodeId, out: &mut Out<Node>) {
-        if let Some(locality) = &self.local.settings.locality
-            && self.statuses.get(&to).is_some_and(|status| status.knows(Status::KNOWS_LOCALITY))
-        {
+        if let Some(locality) = &self.local.settings.locality {
             // Harmless to forget: it is repeated.
             out.send(to, Message::Locality(Box::new(locality.clone())));
         }

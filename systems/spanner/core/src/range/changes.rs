@@ -74,9 +74,9 @@ impl Change {
 }
 
 impl Changes {
-    /// Packs a list if it has at least `packed_from` changes. Without that number, it stays a list.
-    pub fn new(list: Vec<Change>, packed_from: Option<usize>) -> Changes {
-        let is_long = packed_from.is_some_and(|least| list.len() >= least);
+    /// Packs a list if it has at least `packed_from` changes.
+    pub fn new(list: Vec<Change>, packed_from: usize) -> Changes {
+        let is_long = list.len() >= packed_from;
         if !is_long || list.iter().map(Change::weight).sum::<usize>() > Packed::MAX_BYTES {
             return Changes::Listed(list);
         }
@@ -174,7 +174,7 @@ impl Changes {
         if !self.touches(span) {
             return Changes::default();
         }
-        let packed_from = matches!(self, Changes::Packed(_)).then_some(1);
+        let packed_from = if matches!(self, Changes::Packed(_)) { 1 } else { usize::MAX };
         Changes::new(within(&self.list(), span).to_vec(), packed_from)
     }
 

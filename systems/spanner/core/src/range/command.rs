@@ -46,7 +46,7 @@ pub enum RangeCommand {
     Resolve { commit: CommitId, at: Option<Timestamp>, weight: usize },
     /// Drops decisions that all participants have applied.
     Forget(Vec<CommitId>),
-    /// Raises the horizon. A node of an earlier release then passes this many versions.
+    /// Raises the horizon. The number is a part of the stored format, and has no effect.
     Collect(Timestamp, usize),
     /// Moves the keys from `key` on to a new range. No read after `closed` was served.
     Split { key: Bytes, range: RangeId, is_pinned: bool, closed: Timestamp, locks: Vec<Holding> },

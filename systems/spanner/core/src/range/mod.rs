@@ -118,9 +118,9 @@ pub struct Prepared {
 /// Some locks of a transaction, as one leader hands them to another.
 ///
 /// The first holding of a transaction has its age. Each further one has the locks of one call, and
-/// the number of that call in place of the age, where earlier releases ignore it. The last one is
-/// that of the latest call, even if it has no locks. A further one with the number 0 says that the
-/// token has never covered a key after the range.
+/// the number of that call in place of the age. The last one is that of the latest call, even if it
+/// has no locks. A further one with the number 0 says that the token has never covered a key after
+/// the range.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Holding {
     pub owner: Contender,

@@ -21,7 +21,7 @@ use monitors::{AtomicCommit, CommitInterface, Monitor};
 use spanner::{Mutant, Range, RangeId, Settings};
 use spanner_keys::{Refusal, Timestamp, Write};
 
-use crate::cluster::{Cluster, Ticket, bytes, commit, put};
+use crate::cluster::{Cluster, Ticket, bytes, commit, put, two_phase_settings};
 
 const NODES: usize = 3;
 
@@ -107,14 +107,14 @@ fn the_monitor_catches_the_mutants_of_two_phase_commit() {
 }
 
 fn run(seed: u64, mutant: Option<Mutant>) -> Result<Counts, String> {
-    let settings = Settings { is_balancing: false, ..Settings::default() };
+    let mut settings = Settings { is_balancing: false, ..Settings::default() };
+    if seed.is_multiple_of(3) {
+        settings = two_phase_settings();
+    }
     let mut cluster = Cluster::with(NODES, settings, mutant, seed);
     cluster.lead("", 0);
     cluster.split(SHARED_KEYS[1], 1);
     cluster.split(SHARED_KEYS[2], 2);
-    if seed.is_multiple_of(3) {
-        cluster.use_two_phases();
-    }
     cluster.world().faults = 10;
     let (transactions, ranges, counts) = Default::default();
     let mut run = Run { cluster, transactions, ranges, counts };

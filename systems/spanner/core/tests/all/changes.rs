@@ -84,14 +84,6 @@ fn a_follower_that_never_advances_holds_the_collection_only_for_a_while() {
 }
 
 #[test]
-fn no_changes_are_read_while_a_node_runs_release_4() {
-    let mut cluster = Cluster::new(None);
-    cluster.use_two_phases();
-    let Err(Refusal::Unavailable(why)) = poll(&mut cluster, Timestamp(1)) else { panic!() };
-    assert!(why.contains("until all nodes run release 5"), "{why}");
-}
-
-#[test]
 fn a_takeover_ends_the_history() {
     let mut cluster = Cluster::new(None);
     cluster.write(0, vec![Write::Put(HISTORY_KEY.into(), bytes("first"))]);

@@ -10,7 +10,7 @@ use protocols_order::raft::{self, Raft};
 use replica::{
     MemberChange, MemberError, Membership, Replica, ReplicatedCommand, ReplicatedReply, Setup, seat,
 };
-use served::{Input, Output, Peer, Served, Work};
+use served::{Connection, Input, Output, Peer, Served, Version, Work};
 use spanner::{
     Call, Locality, Message, Mutant, Node, Record, Reply, Route, Settings, StoredNode, Timer,
 };
@@ -20,12 +20,6 @@ use spanner_keys::{
 };
 
 use crate::drive::{JOBS, directory};
-
-/// The bit of a status that release 4 lacks.
-pub const KNOWS_RELEASE_5: u64 = 1 << 58;
-
-/// That bit, and the two that tell how far an upgrade is.
-const BITS_OF_RELEASE_5: u64 = KNOWS_RELEASE_5 | 1 << 59 | 1 << 60;
 
 /// A filter passes the values that begin with its program.
 pub struct Prefixes;
@@ -79,10 +73,6 @@ pub struct World {
     pub sent_by_calls: u64,
     /// The writes to all disks.
     pub syncs: u64,
-    /// Whether every node takes the others for nodes of release 4.
-    pub is_upgrading: bool,
-    /// The node that the others take for one of release 4.
-    pub old_node: Option<u16>,
     pub warnings: Vec<String>,
     /// The nodes that have asked to exit.
     pub exited: BTreeSet<u16>,
@@ -101,11 +91,7 @@ pub struct NarrowLink {
 }
 
 impl Driver<StoredNode> for World {
-    fn send(&mut self, to: NodeId, mut message: Message) {
-        let is_old = self.is_upgrading || self.old_node == Some(self.me);
-        if let (Message::Status(status), true) = (&mut message, is_old) {
-            status.mebibytes &= !BITS_OF_RELEASE_5;
-        }
+    fn send(&mut self, to: NodeId, message: Message) {
         let packet = (self.me, to.0, message);
         self.sent_by_ranges +=
             u64::from(matches!(&packet.2, Message::Ranges(it) if !it.is_periodic()));
@@ -213,8 +199,6 @@ impl Cluster {
             sent_by_ranges,
             sent_by_calls: 0,
             syncs: 0,
-            is_upgrading: false,
-            old_node: None,
             warnings: Vec::new(),
             exited: BTreeSet::new(),
             narrow: None,
@@ -328,10 +312,9 @@ impl Cluster {
         node
     }
 
-    /// Lets every commit in several ranges take two phases, as during an upgrade.
-    pub fn use_two_phases(&mut self) {
-        self.world.is_upgrading = true;
-        self.run_for(600);
+    /// Tells a node that the cluster has the current version.
+    pub fn upgrade(&mut self, node: u16) {
+        self.step(node, Event::Request(Input::Connection(Connection::Reached(Version::CURRENT))));
     }
 
     pub fn hold(&mut self, text: &str) {
@@ -527,6 +510,14 @@ impl Cluster {
             host.settle(&mut self.out, &mut self.world);
         }
     }
+}
+
+/// Returns settings with which ranges change only on request, and every commit in several ranges
+/// takes two phases, as a large one does.
+pub fn two_phase_settings() -> Settings {
+    let mut settings = Settings { is_balancing: false, ..Settings::default() };
+    settings.batches.votes = 1;
+    settings
 }
 
 /// Runs all jobs of a node on its files.

@@ -5,7 +5,9 @@ use model::NodeId;
 use spanner::{Advice, Call, Mutant, Settings};
 use spanner_keys::{PATIENT, Refusal, Request, Response, Transaction, View};
 
-use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
+use crate::cluster::{
+    Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, two_phase_settings, value,
+};
 
 /// Asserts that a story returns true, and false with the mutant.
 pub fn catches(mutant: Mutant, story: impl Fn(Cluster) -> bool) {
@@ -15,7 +17,15 @@ pub fn catches(mutant: Mutant, story: impl Fn(Cluster) -> bool) {
 
 /// Returns a cluster in which n0 leads the keys before `m`, and n1 the others.
 pub fn two_ranges(mutant: Option<Mutant>) -> Cluster {
-    let mut cluster = Cluster::new(mutant);
+    with_two_ranges(Cluster::new(mutant))
+}
+
+/// Returns such a cluster, in which a commit in both ranges takes two phases.
+pub fn two_phases(mutant: Option<Mutant>) -> Cluster {
+    with_two_ranges(Cluster::with(3, two_phase_settings(), mutant, 1))
+}
+
+fn with_two_ranges(mut cluster: Cluster) -> Cluster {
     cluster.lead("", 0);
     cluster.split("m", 1);
     cluster.write(2, vec![put("a", "0"), put("z", "0")]);
@@ -66,8 +76,7 @@ fn a_younger_transaction_waits_for_as_long_as_it_takes_even_for_a_key_that_a_sca
 
 #[test]
 fn an_older_transaction_wounds_a_prepared_one_through_its_coordinator() {
-    let mut cluster = two_ranges(None);
-    cluster.use_two_phases();
+    let mut cluster = two_phases(None);
     let (old, young) = (cluster.begin(), cluster.begin());
     cluster.get(0, exclusive(old), "a");
     let ticket = cluster.submit(2, commit(young, vec![put("a", "1"), put("z", "1")]));
@@ -78,8 +87,7 @@ fn an_older_transaction_wounds_a_prepared_one_through_its_coordinator() {
 
 #[test]
 fn the_locks_and_prepares_of_a_dead_gateway_expire() {
-    let mut cluster = two_ranges(None);
-    cluster.use_two_phases();
+    let mut cluster = two_phases(None);
     let transaction = cluster.begin();
     cluster.get(2, exclusive(transaction), "a");
     cluster.hold("n2>n0 r1 Commit n2");
@@ -276,8 +284,7 @@ fn a_read_waits_for_a_transaction_that_is_prepared() {
 
 #[test]
 fn a_participant_learns_the_decision_after_the_gateway_has_settled_it() {
-    catches(Mutant::ForgetsDecision, |mut cluster| {
-        cluster.use_two_phases();
+    let learns = |mut cluster: Cluster| {
         cluster.hold("Resolve");
         cluster.write(2, vec![put("a", "1"), put("z", "1")]);
         cluster.run_for(200);
@@ -285,13 +292,14 @@ fn a_participant_learns_the_decision_after_the_gateway_has_settled_it() {
         cluster.crash(0);
         cluster.take_held();
         cluster.get(2, View::Strong, "z").as_deref() == Some("1")
-    });
+    };
+    assert!(learns(two_phases(None)));
+    assert!(!learns(two_phases(Some(Mutant::ForgetsDecision))));
 }
 
 #[test]
 fn a_deposed_leader_does_not_confirm_a_decision_whose_prepare_it_has_missed() {
-    let mut cluster = two_ranges(None);
-    cluster.use_two_phases();
+    let mut cluster = two_phases(None);
     let range = cluster.routes(2)[1].range;
     // n2 takes the range over from n1, and neither n1 nor the coordinator n0 learns that.
     for kind in ["Append", "PreVote", "RequestVote", "Commit term"] {

@@ -3,7 +3,7 @@
 use spanner_keys::{Refusal, Request, Response, Timestamp, View, Write};
 
 use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
-use crate::commits::two_ranges;
+use crate::commits::{two_phases, two_ranges};
 
 /// Commits in both ranges. The participant n1 learns the outcome, but cannot log it.
 fn commit_without_resolution(cluster: &mut Cluster, writes: Vec<Write>) -> Timestamp {
@@ -53,8 +53,7 @@ fn the_next_leader_of_a_participant_learns_the_outcome_again() {
 
 #[test]
 fn a_locking_read_waits_if_another_leader_may_have_prepared_more_of_that_commit() {
-    let mut cluster = two_ranges(None);
-    cluster.use_two_phases();
+    let mut cluster = two_phases(None);
     cluster.hold("Read for");
     let reader = cluster.begin();
     let mut ticket = cluster.submit(2, get(shared(reader), "z"));

@@ -3,10 +3,9 @@
 use model::NodeId;
 use replica::{MemberChange, MemberError};
 use served::Served;
-use spanner::{Advice, Call, Settings, StoredNode};
-use spanner_keys::View;
+use spanner::{Advice, Call, Message, Settings, StoredNode};
 
-use crate::cluster::{Cluster, bytes, get};
+use crate::cluster::{Cluster, bytes};
 use crate::ranges::{count, has_member, rows};
 
 fn settings() -> Settings {
@@ -123,80 +122,14 @@ fn the_member_to_which_all_others_drain_is_not_removed() {
 }
 
 #[test]
-fn an_upgraded_cluster_serves_no_node_of_release_4_and_removes_it() {
-    for founders in [1, 3] {
-        let mut cluster = Cluster::with(founders, settings(), None, 1);
-        cluster.write(0, rows(5));
-        cluster.run_for(1000);
-        let heir = cluster.join();
-        cluster.until("it is ready", |it| is_ready(it, heir));
-        for node in cluster.running() {
-            cluster.checkpoint(node);
-            cluster.crash(node);
-        }
-        // With a silent member, only the logs show that the upgrade has ended.
-        let silent = if founders > 1 { Some(1) } else { None };
-        (0..=heir).filter(|node| Some(*node) != silent).for_each(|node| cluster.start(node));
-        cluster.world().old_node = Some(heir + 1);
-        let old = cluster.join();
-        let mut read = cluster.submit(old, get(View::Strong, "a"));
-        cluster.until("it is removed", |it| {
-            assert_eq!(it.node(old).replicas().count(), 0);
-            !has_member(it, 0, NodeId(old))
-        });
-        assert!(!matches!(cluster.poll(&mut read), Some(Ok(_))));
-        let warning = format!("n{old} runs release 4");
-        assert!(cluster.world().warnings.iter().any(|it| it.starts_with(&warning)));
-        cluster.crash(old);
-        assert_eq!(count(&mut cluster, 0), 5);
-    }
-}
-
-#[test]
-fn a_node_of_release_4_may_join_until_the_upgrade_ends() {
-    let mut cluster = Cluster::stopped(2, settings(), None, 1);
-    cluster.world().is_upgrading = true;
-    (0..2).for_each(|node| cluster.start(node));
-    cluster.run_for(2000);
-    let old = cluster.join();
-    cluster.until("it has its replicas", |it| is_ready(it, old));
-    assert_eq!(cluster.get(old, View::Strong, "a"), None);
-}
-
-#[test]
-fn a_node_that_has_missed_an_old_nodes_join_does_not_end_the_upgrade() {
-    let mut cluster = Cluster::stopped(3, settings(), None, 1);
-    cluster.world().is_upgrading = true;
-    (0..3).for_each(|node| cluster.start(node));
-    cluster.run_for(2000);
-    cluster.crash(0);
-    cluster.run_for(2000);
-    let old = cluster.join();
-    cluster.world().old_node = Some(old);
-    cluster.world().is_upgrading = false;
-    cluster.run_for(1000);
-
-    cluster.hold(">n0 Append");
-    cluster.start(0);
-    cluster.run_for(1000);
-    assert!(!has_member(&cluster, 0, NodeId(old)), "The story needs a stale directory.");
-    cluster.take_held();
-    cluster.run_for(5000);
-    assert!(has_member(&cluster, 0, NodeId(old)));
-    assert_eq!(cluster.get(old, View::Strong, "a"), None);
-    assert!(!cluster.world().warnings.iter().any(|it| it.contains("runs release 4")));
-}
-
-#[test]
-fn a_node_of_release_4_that_has_replicas_is_never_refused() {
-    let mut cluster = Cluster::with(2, settings(), None, 1);
-    let old = cluster.join();
-    cluster.until("it has its replicas", |it| is_ready(it, old));
-    cluster.world().old_node = Some(old);
-    cluster.run_for(5000);
-    cluster.crash(1);
-    cluster.write(0, rows(5));
-    assert!(has_member(&cluster, 0, NodeId(old)));
+fn a_status_has_the_bits_that_release_5_listens_for() {
+    let mut cluster = Cluster::new(None);
+    cluster.hold("n1>n0 Status");
+    cluster.run_for(600);
+    let [(_, _, Message::Status(status)), ..] = cluster.take_held()[..] else { panic!() };
+    // Bit 60 would make that release doubt a member.
+    assert_eq!(status.mebibytes >> 56, 0b1110_1111);
+    assert_eq!(status.bytes(), 0);
 }
 
 #[test]

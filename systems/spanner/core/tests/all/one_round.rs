@@ -6,7 +6,7 @@ use spanner::{Mutant, Settings};
 use spanner_keys::{Refusal, Request, Response, Timestamp, View, Write};
 
 use crate::cluster::{Cluster, Ticket, bytes, commit, exclusive, put, shared};
-use crate::commits::{catches, merge, two_ranges};
+use crate::commits::{catches, merge, two_phases, two_ranges};
 
 /// Begins a commit at n2. The range of `a` coordinates it.
 fn submit(cluster: &mut Cluster) -> Ticket {
@@ -58,11 +58,9 @@ fn count_rounds(mut cluster: Cluster) -> usize {
 }
 
 #[test]
-fn a_commit_takes_one_round_once_all_members_are_upgraded() {
+fn a_commit_takes_one_round_unless_it_has_too_many_ranges() {
     assert_eq!(count_rounds(two_ranges(None)), 1);
-    let mut upgrading = two_ranges(None);
-    upgrading.use_two_phases();
-    assert_eq!(count_rounds(upgrading), 2);
+    assert_eq!(count_rounds(two_phases(None)), 2);
 }
 
 /// Returns the messages and the syncs of an update of two ranges that its gateway leads.
@@ -88,9 +86,7 @@ fn the_outcome_costs_no_message_and_no_sync() {
     // Each range sends one message to each of two followers, and gets their replies. The leader
     // writes both votes at once, and these followers write after each message.
     assert_eq!(count_costs(two_ranges(None)), [2 * 4, 1 + 2 * 2]);
-    let mut upgrading = two_ranges(None);
-    upgrading.use_two_phases();
-    assert_eq!(count_costs(upgrading), [2 * 4, 2 * 3]);
+    assert_eq!(count_costs(two_phases(None)), [2 * 4, 2 * 3]);
 }
 
 #[test]

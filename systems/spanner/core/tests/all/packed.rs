@@ -123,20 +123,10 @@ fn the_blocks_of_a_gateway_that_crashes_leave_no_row() {
 }
 
 #[test]
-fn nothing_is_packed_until_all_members_are_known_to_read_it() {
-    let mut cluster = Cluster::stopped(3, settings(), None, 1);
-    cluster.hold("n2>n0 Status");
-    cluster.hold("n2>n1 Status");
-    (0..3).for_each(|node| cluster.start(node));
-    cluster.run_for(5_000);
-    let has_blocks = |cluster: &Cluster| format!("{:?}", cluster.disks[&0]).contains("Packed(");
-    cluster.write(0, blocks("old"));
-    check_rows(&mut cluster, 1, View::Strong, "old");
-    assert!(!has_blocks(&cluster), "A silent member may be of an earlier release.");
-    cluster.take_held();
-    cluster.run_for(1_000);
+fn a_piece_with_many_keys_is_logged_as_a_block() {
+    let mut cluster = Cluster::with(3, settings(), None, 1);
     cluster.write(0, blocks("new"));
-    assert!(has_blocks(&cluster));
+    assert!(format!("{:?}", cluster.disks[&0]).contains("Packed("));
 }
 
 /// The sample has a checkpoint with prepared blocks, and a log with further ones and the decision.

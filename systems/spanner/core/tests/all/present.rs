@@ -1,9 +1,8 @@
 //! Stories of a read that locks only a row that it finds.
 
-use spanner::Message;
 use spanner_keys::{Lock, PATIENT, Request, Response, Transaction, View, Write};
 
-use crate::cluster::{Cluster, KNOWS_RELEASE_5, bytes, commit, exclusive, get, put, value};
+use crate::cluster::{Cluster, bytes, commit, exclusive, get, put, value};
 use crate::commits::two_ranges;
 
 fn patient(cluster: &mut Cluster) -> Transaction {
@@ -47,45 +46,42 @@ fn it_ignores_an_open_insert_and_waits_for_an_acknowledged_one() {
     assert_eq!(value(cluster.finish(ticket)).as_deref(), Some("1"));
 }
 
-#[test]
-fn a_node_of_release_4_gets_an_ordinary_locking_read() {
-    let mut cluster = two_ranges(None);
-    cluster.hold("n1>n0 Status");
-    cluster.run_for(600);
-    let mut held = cluster.take_held();
-    cluster.hold("n1>n0 Status");
-    for (_, _, message) in &mut held {
-        let Message::Status(status) = message else { unreachable!() };
-        status.mebibytes &= !KNOWS_RELEASE_5;
-    }
-    cluster.deliver(&held);
-    cluster.run_for(10);
-    cluster.hold("Present");
-    let transaction = patient(&mut cluster);
-    assert_eq!(cluster.get(0, present(transaction), "z").as_deref(), Some("0"));
-    cluster.call(0, Request::Abort(transaction.number)).unwrap();
+/// Returns what a read of `a` finds after it has waited for a commit with these writes.
+fn read_after_wait(mut cluster: Cluster, has_snapshot: bool, writes: Vec<Write>) -> Option<String> {
+    let [first, second, third] = [(); 3].map(|()| patient(&mut cluster));
+    let Ok(Response::Read { at: Some(time), .. }) = cluster.call(2, get(View::Strong, "a")) else {
+        panic!("A read without locks has a time.");
+    };
+    let lasting = View::Lasting(second, Lock::Exclusive, time);
+    cluster.get(1, exclusive(first), "a");
+    let ticket = cluster.submit(2, get(if has_snapshot { lasting } else { present(second) }, "a"));
+    cluster.run_for(1000);
+    cluster.call(1, commit(first, writes)).unwrap();
+    let found = value(cluster.finish(ticket));
+    cluster.call(2, Request::Abort(second.number)).unwrap();
+    assert_eq!(cluster.get(0, present(third), "a").as_deref(), Some("1"));
+    found
+}
+
+fn replacement() -> Vec<Write> {
+    vec![put("a", "1"), Write::Delete(bytes("a\0\0"))]
 }
 
 #[test]
 fn a_row_that_is_replaced_during_the_wait_is_missing() {
-    let replacement = vec![put("a", "1"), Write::Delete(bytes("a\0\0"))];
-    for (writes, left) in [(replacement, None), (vec![put("a", "1")], Some("1"))] {
+    for (writes, left) in [(replacement(), None), (vec![put("a", "1")], Some("1"))] {
         for has_snapshot in [false, true] {
             let mut cluster = two_ranges(None);
-            let [first, second, third] = [(); 3].map(|()| patient(&mut cluster));
-            let Ok(Response::Read { at: Some(time), .. }) = cluster.call(2, get(View::Strong, "a"))
-            else {
-                panic!("A read without locks has a time.");
-            };
-            let lasting = View::Lasting(second, Lock::Exclusive, time);
-            cluster.get(1, exclusive(first), "a");
-            let ticket =
-                cluster.submit(2, get(if has_snapshot { lasting } else { present(second) }, "a"));
-            cluster.run_for(1000);
-            cluster.call(1, commit(first, writes.clone())).unwrap();
-            assert_eq!(value(cluster.finish(ticket)).as_deref(), left);
-            cluster.call(2, Request::Abort(second.number)).unwrap();
-            assert_eq!(cluster.get(0, present(third), "a").as_deref(), Some("1"));
+            cluster.upgrade(2);
+            assert_eq!(read_after_wait(cluster, has_snapshot, writes.clone()).as_deref(), left);
         }
     }
+}
+
+#[test]
+fn a_gateway_sends_an_ordinary_locking_read_until_it_knows_of_version_6() {
+    let mut cluster = two_ranges(None);
+    cluster.upgrade(0);
+    cluster.hold("Lasting");
+    assert_eq!(read_after_wait(cluster, true, replacement()).as_deref(), Some("1"));
 }

@@ -1,6 +1,5 @@
 //! Stories of a transaction that gives back its later locks.
 
-use spanner::Message;
 use spanner_keys::{Lock, PATIENT, Request, Response, Transaction, View};
 
 use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
@@ -146,21 +145,6 @@ fn a_downgraded_lock_outlasts_the_release_of_a_later_span_around_it() {
         assert!(is_free(&mut cluster, "c", Lock::Shared));
         assert!(!is_free(&mut cluster, "c", Lock::Exclusive));
     }
-}
-
-#[test]
-fn no_release_is_sent_while_a_node_has_an_earlier_version() {
-    let mut cluster = two_ranges(None);
-    let holder = patient(&mut cluster);
-    let mark = mark(&mut cluster, 0);
-    cluster.get(0, exclusive(holder), "z");
-    cluster.hold("n1>n0 Status");
-    cluster.deliver(&[(1, 0, Message::Status(Default::default()))]);
-    cluster.run_for(10);
-    assert_eq!(cluster.call(0, Request::HasFeed), Ok(Response::IsUpgraded(false)));
-    assert_eq!(cluster.call(0, Request::Unlock(holder, mark)), Ok(Response::Done));
-    assert_eq!(cluster.call(0, Request::Downgrade(holder, mark)), Ok(Response::Done));
-    assert!(!is_free(&mut cluster, "z", Lock::Shared));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use model::NodeId;
 use served::Served;
-use spanner::{Advice, Call, GroupSettings, Message, Record, Settings};
+use spanner::{Advice, Call, GroupSettings, Record, Settings};
 use spanner_keys::{Part, Refusal, Request, Response, Transaction, View, Write};
 
 use crate::cluster::{Cluster, KNOWN, bytes, commit, forwards, put, span};
@@ -72,13 +72,6 @@ fn checkpoint_bytes(cluster: &Cluster, node: u16) -> usize {
 fn state_bytes(records: &[Record]) -> usize {
     let is_state = |record: &&Record| matches!(record, Record::Ranges(groups::Record::Part(..)));
     records.iter().filter(is_state).map(|it| postcard::to_vec(it).unwrap().len()).sum()
-}
-
-/// Commits a part, and returns whether the ranges have staged it.
-fn stages(cluster: &mut Cluster) -> bool {
-    let before = cluster.disks[&0].len();
-    cluster.write(0, (0..20).map(|row| put(&key(row), &value(row))).collect());
-    cluster.disks[&0][before..].iter().any(|record| format!("{record:?}").contains("Stage("))
 }
 
 #[test]
@@ -250,36 +243,6 @@ fn an_insert_finds_its_key_after_more_blocks_than_a_request_keeps() {
     let inserts = rows.clone().map(|row| Write::Insert(bytes(&key(row)), bytes("new"))).collect();
     let request = commit(cluster.begin(), inserts);
     assert_eq!(cluster.call(0, request), Err(Refusal::Exists(bytes(&key(rows.end - 1)))));
-}
-
-#[test]
-fn nothing_is_staged_until_all_members_are_known_to_be_upgraded() {
-    const KNOWS_STAGING: u64 = 1 << 56;
-    let mut cluster = Cluster::stopped(3, settings(), None, 1);
-    cluster.hold("n2>n0 Status");
-    (0..3).for_each(|node| cluster.start(node));
-    cluster.run_for(5_000);
-    assert!(!stages(&mut cluster), "A silent member may be of an earlier release.");
-
-    let mut held = cluster.take_held();
-    cluster.hold("n2>n0 Status");
-    for (_, _, message) in &mut held {
-        let Message::Status(status) = message else { unreachable!() };
-        status.mebibytes &= !KNOWS_STAGING;
-    }
-    cluster.deliver(&held);
-    cluster.run_for(200);
-    assert!(!stages(&mut cluster));
-
-    cluster.take_held();
-    cluster.run_for(1_000);
-    assert!(stages(&mut cluster));
-    cluster.checkpoint(0);
-    cluster.crash(2);
-    cluster.crash(0);
-    cluster.start(0);
-    cluster.run_for(5_000);
-    assert!(stages(&mut cluster), "No member returns to an earlier release.");
 }
 
 /// The sample has a checkpoint with staged writes in files, and a log that stages more of them and

@@ -4,7 +4,7 @@ use spanner::{Record, Settings};
 use spanner_keys::{Request, Response, View, Write};
 
 use crate::cluster::{Cluster, bytes, commit, put, shared, span};
-use crate::commits::two_ranges;
+use crate::commits::{two_phases, two_ranges};
 use crate::ranges::{count, rows};
 
 fn both(cluster: &mut Cluster, node: u16) -> [String; 2] {
@@ -48,10 +48,7 @@ fn commits_that_one_replica_has_missed_are_undone_in_the_other() {
 fn no_moment_of_the_loss_tears_a_transaction() {
     let mut kept = 0;
     for run in 0..budget::quick_or_long(45, 600) {
-        let mut cluster = two_ranges(None);
-        if run % 4 == 0 {
-            cluster.use_two_phases();
-        }
+        let mut cluster = if run % 4 == 0 { two_phases(None) } else { two_ranges(None) };
         cluster.run_for(100 + run);
         cluster.world().faults = 15;
         for value in 1..=3 {
@@ -93,8 +90,7 @@ fn all_ranges_go_back_to_the_end_of_one_that_lags() {
 
 #[test]
 fn an_acknowledged_commit_survives_without_its_second_phase() {
-    let mut cluster = two_ranges(None);
-    cluster.use_two_phases();
+    let mut cluster = two_phases(None);
     let range = cluster.routes(0)[1].range;
     cluster.hold(&format!("n0>n1 {range} "));
     cluster.write(2, vec![put("a", "1"), put("z", "1")]);

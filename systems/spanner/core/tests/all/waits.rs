@@ -1,13 +1,11 @@
-//! Stories of waits that no wound ends, and of the nodes that know nothing about them.
+//! Stories of waits that no wound ends.
 
-use spanner::{Message, Mutant};
+use spanner::Mutant;
 use spanner_keys::{
     GATE, Lock, PATIENT, Read, Refusal, Request, Response, Scan, Transaction, View,
 };
 
-use crate::cluster::{
-    Cluster, KNOWS_RELEASE_5, bytes, commit, exclusive, forwards, get, put, shared, span, value,
-};
+use crate::cluster::{Cluster, bytes, commit, exclusive, forwards, get, put, shared, span, value};
 use crate::commits::{catches, two_ranges};
 
 #[test]
@@ -129,41 +127,4 @@ fn a_peek_at_a_table_finds_it_taken_by_a_gate() {
         panic!("It waits at the gate.")
     };
     assert!(pages[0].is_skipped(&reads[0]));
-}
-
-#[test]
-fn a_cluster_is_upgraded_once_no_status_is_of_an_earlier_version() {
-    let mut cluster = two_ranges(None);
-    cluster.hold("n1>n0 Status");
-    cluster.deliver(&[(1, 0, Message::Status(Default::default()))]);
-    cluster.run_for(10);
-    assert_eq!(cluster.call(0, Request::IsUpgraded), Ok(Response::IsUpgraded(false)));
-    cluster.take_held();
-    cluster.until("n1 has sent its status", |it| {
-        it.run_for(100);
-        it.call(0, Request::IsUpgraded) == Ok(Response::IsUpgraded(true))
-    });
-}
-
-#[test]
-fn the_formats_of_release_5_wait_for_a_node_of_release_4() {
-    let mut cluster = two_ranges(None);
-    cluster.hold("n1>n0 Status");
-    // A status is repeated twice a second.
-    cluster.run_for(600);
-    let mut held = cluster.take_held();
-    cluster.hold("n1>n0 Status");
-    for (_, _, message) in &mut held {
-        let Message::Status(status) = message else { unreachable!() };
-        status.mebibytes &= !KNOWS_RELEASE_5;
-    }
-    cluster.deliver(&held);
-    cluster.run_for(10);
-    assert_eq!(cluster.call(0, Request::IsUpgraded), Ok(Response::IsUpgraded(true)));
-    assert_eq!(cluster.call(0, Request::HasRelease5), Ok(Response::IsUpgraded(false)));
-    cluster.take_held();
-    cluster.until("n1 has sent its status", |it| {
-        it.run_for(100);
-        it.call(0, Request::HasRelease5) == Ok(Response::IsUpgraded(true))
-    });
 }

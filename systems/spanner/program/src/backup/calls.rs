@@ -1,5 +1,5 @@
-//! The calls that release 5 adds to the steps of a backup: those of a continuous backup, and of a
-//! restore under another name. A node runs them on the map, and each can be repeated.
+//! The calls of a continuous backup, and of a restore under another name. A node runs them on the
+//! map, and each can be repeated.
 //!
 //! Each base and each poll ends at a *landmark*: a commit of its own, to a key that no backup has.
 //! A cluster whose nodes have all returned to older directories keeps its history, but lacks the

@@ -30,8 +30,6 @@ const MAX_BUFFERS: usize = 4;
 /// The greatest size of a step: a block, or the whole catalog.
 const MAX_STEP_BYTES: usize = 256 << 20;
 
-const NOT_UPGRADED: &str = "it runs release 4 or an earlier one. Upgrade all nodes first";
-
 #[derive(Serialize, Deserialize)]
 enum Question {
     /// Appends to a buffer that has this length.
@@ -40,7 +38,7 @@ enum Question {
     Run(u64),
     /// Returns the slice at this offset. One that is not full is the last.
     Fetch(u64, usize),
-    /// Like `Run`, for a call. Only a node that does not know it returns no slice.
+    /// Like `Run`, for a call.
     Call(u64),
     /// Returns the [`Facts`] in one slice. A node of release 5 returns no slice.
     Facts,
@@ -83,13 +81,7 @@ fn exchange<T: DeserializeOwned>(
     request: &impl Serialize,
     run: fn(u64) -> Question,
 ) -> Result<T, Failed> {
-    let ask = |question: Question| {
-        let slice = send(contact, &question)?;
-        slice.ok_or_else(|| match question {
-            Question::Call(_) => Failed::ForGood(NOT_UPGRADED.into()),
-            _ => no_room(),
-        })
-    };
+    let ask = |question: Question| send(contact, &question)?.ok_or_else(no_room);
     let number = u64::from_ne_bytes(random());
     let request = postcard::to_vec(request).expect("A request has an encoding.");
     for (index, slice) in request.chunks(SLICE).enumerate() {

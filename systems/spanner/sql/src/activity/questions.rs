@@ -46,7 +46,7 @@ pub enum Interruption {
 pub(super) struct Answer {
     pub sessions: Vec<Activity>,
     pub locks: Locks,
-    /// Nodes of earlier releases do not know it, so it travels alone.
+    /// It travels alone, in the answer to its own question.
     #[serde(skip)]
     pub slow: Vec<SlowStatement>,
     /// It travels alone too.

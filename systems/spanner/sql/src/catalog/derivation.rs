@@ -5,7 +5,7 @@
 
 use spanner_values::{Collation, Type};
 
-use super::relation::{Column, Index, Key, Table};
+use super::relation::{Column, Index};
 
 /// The variants go from the weakest to the strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -80,32 +80,6 @@ impl Index {
     /// Returns the name after the COLLATE of a key.
     pub fn collation(&self, place: usize) -> Option<&str> {
         self.collations.get(place)?.as_deref()
-    }
-}
-
-impl Table {
-    /// Returns whether a stored expression has COLLATE.
-    pub fn has_collate(text: &str) -> bool {
-        text.contains(" COLLATE \"") || text.contains(" COLLATE ucs_basic")
-    }
-
-    /// Returns whether a column or an expression has one of [`Collation::ASCII`].
-    pub fn has_ascii_collation(&self) -> bool {
-        self.columns.iter().any(|it| it.collation.is_some() && !it.has_language())
-            || self.clone().texts().iter().any(|it| Table::has_collate(it))
-    }
-
-    /// Returns whether its rows or keys depend on a collation. Earlier releases ignore COLLATE.
-    pub fn depends_on_collation(&self) -> bool {
-        let has_clause = |text: &String| Table::has_collate(text);
-        let is_collated = |key: &Key| matches!(key, Key::Expression(text) if has_clause(text));
-        let mut keys = self.indexes.iter().flat_map(|it| &it.keys).map(|it| &it.0);
-        let mut generated = self.columns.iter().filter(|it| it.is_generated);
-        self.columns.iter().any(|it| it.collation.is_some())
-            || keys.any(is_collated)
-            || self.partitioning.iter().flat_map(|it| &it.keys).any(is_collated)
-            || self.indexes.iter().flat_map(|it| &it.predicate).any(has_clause)
-            || generated.any(|it| it.default.iter().any(has_clause))
     }
 }
 

@@ -220,7 +220,7 @@ pub struct ForeignKey {
     /// The parent, or those of its partitions, whose changes it ignores for the same reason.
     #[serde(skip_serializing_if = "is_default")]
     pub disabled_parents: Vec<u32>,
-    /// Whether it links a `char(n)` with another type of strings. Release 4 would miss such rows.
+    /// Whether it links a `char(n)` with another type of strings.
     #[serde(skip_serializing_if = "is_default")]
     pub mixes_padding: bool,
 }

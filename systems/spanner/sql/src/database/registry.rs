@@ -35,7 +35,7 @@ pub struct Activity {
     pub query: String,
     /// Whether it was terminated, and is about to end.
     pub is_ending: bool,
-    /// Nodes of earlier releases do not know it, so it travels only when it is asked for.
+    /// It travels only when it is asked for.
     #[serde(skip)]
     pub build: Option<IndexBuild>,
 }

@@ -109,7 +109,6 @@ impl Database {
     pub fn begin_import<'a>(&'a self, import: &'a Import) -> Task<'a, Result<ImportPlace>> {
         Box::pin(async move {
             let mut transaction = self.import_transaction();
-            transaction.require_release_5("a restore under another name").await?;
             transaction.refresh(Timestamp::default()).await?;
             let latest = &transaction.snapshot.catalog;
             // A schema with an odd OID needs one less.

@@ -168,7 +168,6 @@ impl SessionState {
         if self.advisory.held.len() >= MAX_LOCKS {
             fail!(LIMIT_EXCEEDED, "a session may have at most {MAX_LOCKS} advisory locks");
         }
-        self.transaction.require_upgrade("advisory locks").await?;
         let mut passer = self.patient_helper();
         let mut new = self.patient_helper();
         let holder = match self.advisory.held.get_mut(name) {

@@ -37,7 +37,7 @@ impl Context {
             ("pg_notify", [channel, payload]) => {
                 let [channel, payload] =
                     [channel, payload].map(|it| if it.is_null() { "" } else { it.text() });
-                self.send_notification(channel, payload).await.map(|()| "".into())?
+                self.send_notification(channel, payload).map(|()| "".into())?
             }
             ("pg_listening_channels/input", _) => {
                 Vec::from_iter(self.channels.names.iter().map(Value::from)).into()

@@ -314,8 +314,7 @@ impl SessionState {
             }
             self.tick(page.len()).await?;
         }
-        // A node of an earlier version would add a column without a look at the marker.
-        Ok(bytes > self.most_buffered_bytes() && self.transaction.is_upgraded().await?)
+        Ok(bytes > self.most_buffered_bytes())
     }
 
     pub fn most_buffered_bytes(&self) -> usize {
@@ -349,10 +348,7 @@ impl Context {
         column: &Column,
         default: &Expr,
     ) -> Result<Option<Value>> {
-        if !is_uniform(column, default)
-            || table.is_partitioned()
-            || !self.transaction.has_release_5().await?
-        {
+        if !is_uniform(column, default) || table.is_partitioned() {
             return Ok(None);
         }
         // After a failed definition, rows go on beyond the last column. This read takes no lock,

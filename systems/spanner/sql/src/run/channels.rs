@@ -45,13 +45,12 @@ impl Drop for Channels {
 
 impl SessionState {
     /// Runs a command, and returns its tag. It takes effect with the commit.
-    pub async fn run_channel_command(&mut self, command: &ChannelCommand) -> Result<&'static str> {
+    pub fn run_channel_command(&mut self, command: &ChannelCommand) -> Result<&'static str> {
         match command {
             ChannelCommand::Notify { channel, payload } => {
-                self.send_notification(channel, payload).await.map(|()| "NOTIFY")
+                self.send_notification(channel, payload).map(|()| "NOTIFY")
             }
             ChannelCommand::Listen(channel) => {
-                self.transaction.require_upgrade("LISTEN").await?;
                 self.transaction.pending.listen(channel).map(|()| "LISTEN")
             }
             ChannelCommand::Unlisten(channel) => {
@@ -60,7 +59,7 @@ impl SessionState {
         }
     }
 
-    pub(super) async fn send_notification(&mut self, channel: &str, payload: &str) -> Result<()> {
+    pub(super) fn send_notification(&mut self, channel: &str, payload: &str) -> Result<()> {
         if channel.is_empty() {
             fail!(INVALID_PARAMETER, "channel name cannot be empty");
         } else if channel.len() > MAX_CHANNEL_BYTES {
@@ -69,7 +68,6 @@ impl SessionState {
             fail!(INVALID_PARAMETER, "payload string too long");
         }
         let transaction = &mut self.transaction;
-        transaction.require_upgrade("NOTIFY").await?;
         // A deletion with a trigger that notifies must still free room, so it is not refused.
         if !transaction.is_writer
             && let Some(why) = transaction.database.map.lack_of_room()

@@ -316,7 +316,7 @@ impl Context {
         let is_written =
             |key: &Bytes| self.transaction.buffer.get(key, &Found::default()).is_some();
         let is_worthwhile = is_primary && !self.is_single && !keys.iter().all(is_written);
-        if is_worthwhile && self.transaction.may_rely_on_key_locks().await? {
+        if is_worthwhile && self.transaction.may_rely_on_key_locks() {
             let found = self.share_parents(keys, is_primary).await?;
             if found.iter().all(Option::is_some) {
                 // A read without locks does not notice that an earlier read is outdated.

@@ -236,7 +236,7 @@ impl SessionState {
         } else if places.len() == values.len() && whole.len() <= limit {
             return Ok(whole.into());
         }
-        self.check_room_for_chunks(table).await?;
+        check_room_for_chunks(table)?;
         places.retain(|place| !row[*place].is_null());
         places.sort_by_key(|place| Reverse(values[*place].len()));
         let mut size = encode_row(&[]).len() + values.iter().map(|it| it.len()).sum::<usize>();
@@ -250,19 +250,6 @@ impl SessionState {
             self.relieve_buffer().await?;
         }
         Ok(join_row(&values).into())
-    }
-
-    /// Fails if a node runs release 4, or if that has given an index the number of the chunks.
-    async fn check_room_for_chunks(&self, table: &Table) -> Result<()> {
-        if let Some(index) = table.indexes.iter().find(|it| it.number == CHUNK_INDEX) {
-            let error = error!(
-                LIMIT_EXCEEDED,
-                "an index of table \"{}\" takes the place of its large values", table.name
-            );
-            let hint = format!("Rebuild index \"{}\" with REINDEX, or drop it.", index.name);
-            return Err(error.with_hint(hint));
-        }
-        self.transaction.require_release_5("a row of more than 1 MiB").await
     }
 
     /// Buffers the removal of all chunks of a stored row.
@@ -346,4 +333,17 @@ pub(super) fn encode_loaded(row: &[Value]) -> Vec<u8> {
 /// Returns a value as a row has it.
 pub(super) fn encoded(value: &Value) -> Vec<u8> {
     encode_row(std::slice::from_ref(value)).split_off(encode_row(&[]).len())
+}
+
+/// Fails if release 4 has given an index the number of the chunks.
+fn check_room_for_chunks(table: &Table) -> Result<()> {
+    if let Some(index) = table.indexes.iter().find(|it| it.number == CHUNK_INDEX) {
+        let error = error!(
+            LIMIT_EXCEEDED,
+            "an index of table \"{}\" takes the place of its large values", table.name
+        );
+        let hint = format!("Rebuild index \"{}\" with REINDEX, or drop it.", index.name);
+        return Err(error.with_hint(hint));
+    }
+    Ok(())
 }

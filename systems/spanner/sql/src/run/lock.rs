@@ -168,7 +168,6 @@ impl Context {
         } else if self.is_read_only {
             fail!(READ_ONLY, "cannot execute LOCK TABLE in a read-only transaction");
         }
-        self.transaction.require_upgrade("LOCK TABLE").await?;
         self.transaction.become_patient();
         self.transaction.begin_writing()?;
         self.transaction.lock_reads().await?;

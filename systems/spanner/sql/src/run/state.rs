@@ -6,7 +6,6 @@ use std::time::Duration;
 use spanner_values::{Environment, Report, Result, Row, code, fail};
 
 use super::channels::Channels;
-use super::define::OldNodes;
 use super::{Advisory, Sequences};
 use crate::Database;
 use crate::activity::Survey;
@@ -37,7 +36,6 @@ pub struct SessionState {
     /// Whether the statement is a whole transaction.
     pub is_single: bool,
     /// The nodes that the running definition must respect.
-    pub old_nodes: OldNodes,
     pub advisory: Advisory,
     pub channels: Channels,
     pub sequences: Sequences,
@@ -80,7 +78,6 @@ impl SessionState {
             is_read_only: false,
             chose_read_only: false,
             is_single: false,
-            old_nodes: OldNodes::None,
             advisory: Advisory::default(),
             sequences: Sequences::default(),
             notices: Vec::new(),

@@ -84,9 +84,7 @@ impl SessionState {
             pages.reader = Some(reader);
             page
         } else {
-            if let Some(table) = pages.unlocked.take()
-                && self.transaction.has_release_5().await?
-            {
+            if let Some(table) = pages.unlocked.take() {
                 self.transaction.lock_with_partitions(table).await?;
             }
             pages.next(&mut self.transaction, Lock::Exclusive.into()).await?

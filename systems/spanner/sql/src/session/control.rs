@@ -215,7 +215,7 @@ impl Session {
                     self.savepoint(control).await.map(String::from)
                 }
                 Control::Channel(command) => {
-                    self.context.run_channel_command(command).await.map(String::from)
+                    self.context.run_channel_command(command).map(String::from)
                 }
                 Control::Show(name) => {
                     self.send_settings(name, portal, output).map(|()| "SHOW".into())

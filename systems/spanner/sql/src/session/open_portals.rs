@@ -69,8 +69,8 @@ impl Session {
     }
 
     /// Computes the remaining rows of the portals without a volatile routine, so that a definition
-    /// may change their tables, as in earlier releases. A portal that fails has lost rows, so it is
-    /// closed: ROLLBACK TO would let the client read on.
+    /// may change their tables. A portal that fails has lost rows, so it is closed: ROLLBACK TO
+    /// would let the client read on.
     async fn complete_portals(&mut self) -> Result<()> {
         for (name, portal) in &mut self.portals {
             let may_write =

@@ -6,11 +6,10 @@
 //! catalog. Its commit locks the header and rebases a last time, so the versions form one line.
 //!
 //! Invariant: it rebases only over changes whose locks are compatible with its own, and it computes
-//! those from the catalogs. So the locks only turn failures into waits. A node of release 4 takes
-//! none of them, and its change makes the transaction fail if the two are related.
+//! those from the catalogs. So the locks only turn failures into waits.
 //!
-//! A transaction locks the header early if it also reads system tables at the serializable level,
-//! and while the cluster has a node of release 4. Its base then stays.
+//! A transaction locks the header early if it also reads system tables at the serializable level.
+//! Its base then stays.
 //!
 //! A commit holds the header while its fences wait for the users of its relations. So it first
 //! locks its tables, and waits for the users that have changes too, whose commits need the header.
@@ -153,10 +152,7 @@ impl Transaction {
                 changed.push(*oid);
             }
         }
-        // With a node of release 4, that would cost a scan.
-        if self.has_release_5().await? {
-            self.lock_for_change(&changed).await?;
-        }
+        self.lock_for_change(&changed).await?;
         if self.has_catalog_lock {
             return Ok(());
         }
@@ -265,7 +261,7 @@ impl Transaction {
 
     /// Returns the latest catalog.
     async fn lock_header(&mut self) -> Result<Arc<Catalog>> {
-        if self.turn.is_none() && !self.id.is_patient() && self.has_release_5().await? {
+        if self.turn.is_none() && !self.id.is_patient() {
             Box::pin(self.await_turn()).await?;
         }
         self.mark_before_explicit_lock().await?;

@@ -1,6 +1,6 @@
 //! The filters that a scan sends to the replica: an expression in postfix order.
 //!
-//! A replica may be of an earlier release. It passes every row if it does not know a step, a
+//! A replica may run another release. It passes every row if it does not know a step, a
 //! function or the format of a constant. So a step never changes its meaning, and a predicate whose
 //! result depends on a setting of the session is not sent.
 

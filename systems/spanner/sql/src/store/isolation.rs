@@ -16,11 +16,7 @@
 //! A transaction that may still write also locks its reads if it uses an object that is newer than
 //! its snapshot. In both cases a reader releases the locks after a second, or when the statement
 //! that is then running ends.
-//!
-//! Release 3 runs every transaction as a serializable one, and takes no locks that the weaker
-//! levels could rely on. So all transactions are serializable until the last node is upgraded.
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use spanner_keys::{Lock, PATIENT, Page, Read, Refusal, Request, Response, Scan, Timestamp, View};
@@ -100,29 +96,6 @@ impl Transaction {
         }
     }
 
-    /// Fails while a node runs release 3.
-    pub async fn require_upgrade(&self, feature: &str) -> Result<()> {
-        if !self.is_upgraded().await? {
-            fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
-        }
-        Ok(())
-    }
-
-    /// Fails while a node runs release 4 or an earlier one.
-    pub async fn require_release_5(&self, feature: &str) -> Result<()> {
-        if !self.has_release_5().await? {
-            fail!(PREREQUISITE, "{feature} cannot be used until all nodes are upgraded");
-        }
-        Ok(())
-    }
-
-    /// Returns whether all nodes know the stored formats of release 5. A silent member counts as
-    /// upgraded, so an earlier release must refuse such a format, and never misread it.
-    pub async fn has_release_5(&self) -> Result<bool> {
-        let response = self.race(self.database.map.call(Request::HasRelease5)).await?;
-        Ok(response.map_err(refusal_error)? == Response::IsUpgraded(true))
-    }
-
     /// Takes the transaction out of wound-wait, unless it has locks already.
     pub fn become_patient(&mut self) {
         if !self.has_locks {
@@ -138,7 +111,6 @@ impl Transaction {
 
     /// Takes the snapshot of a repeatable transaction, unless it has one.
     pub async fn begin_snapshot(&mut self, may_write: bool) -> Result<()> {
-        self.settle_isolation().await?;
         if self.isolation == Isolation::RepeatableRead && self.mode == Mode::Strong {
             self.log = may_write.then(ReadLog::default);
             self.read(Vec::new(), Access::Query).await?;
@@ -186,7 +158,6 @@ impl Transaction {
 
     /// Prepares for a change of the schema.
     pub async fn begin_defining(&mut self) -> Result<()> {
-        self.settle_isolation().await?;
         if self.mode == Mode::Committed {
             return self.begin_writing();
         }
@@ -332,27 +303,6 @@ impl Transaction {
             buffer.may_have_writes_in(&prefix_span(&oid.to_be_bytes()))
                 || unguarded.values().any(|table| *table == oid)
         });
-    }
-
-    /// Makes the transaction serializable if the cluster cannot serve its level yet.
-    async fn settle_isolation(&mut self) -> Result<()> {
-        if self.isolation != Isolation::Serializable && !self.is_upgraded().await? {
-            self.set_isolation(Isolation::Serializable);
-        }
-        Ok(())
-    }
-
-    /// Returns whether no node runs release 3. It asks the map until that is so.
-    pub async fn is_upgraded(&self) -> Result<bool> {
-        let is_known = &self.signal.is_upgraded;
-        if !is_known.load(Relaxed) {
-            let response = self
-                .race(self.database.map.call(Request::IsUpgraded))
-                .await?
-                .map_err(refusal_error)?;
-            is_known.store(response == Response::IsUpgraded(true), Relaxed);
-        }
-        Ok(is_known.load(Relaxed))
     }
 
     /// Makes the transaction a writer whose reads take locks.

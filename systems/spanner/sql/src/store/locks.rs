@@ -12,17 +12,15 @@ use bytes::Bytes;
 use spanner_keys::{
     Lock, Page, Read, Refusal, Request, Response, Scan, Span, Timestamp, View, successor,
 };
-use spanner_values::{Expr, Result, Type};
+use spanner_values::Result;
 
-use super::cursor::{Cursor, PAGE_ROWS, prefix_span};
 use super::errors::refusal_error;
-use super::filter::encode_filter;
 use super::isolation::Isolation;
 use super::reads::Access;
 use super::signal::within;
 use super::transaction::{Mode, Transaction};
 use crate::CATALOG_END;
-use crate::catalog::{Table, Target, index_prefix};
+use crate::catalog::Target;
 
 /// The time after which a lock that no range confirms counts as lost.
 const CONFIRMATION_PATIENCE: Duration = Duration::from_secs(3);
@@ -152,12 +150,8 @@ impl Transaction {
     /// Returns whether key locks are enough for a serializable transaction to rely on the existence
     /// of rows. It then reads them without locks, so it must never need to check that read again:
     /// against its snapshot or its system tables, or after a rollback to a savepoint.
-    pub async fn may_rely_on_key_locks(&mut self) -> Result<bool> {
-        if self.log.is_some() || self.listing.is_some() || self.may_release_next_locks() {
-            return Ok(false);
-        }
-        // A leader of release 4 grants a key lock before the last holder's commit is visible.
-        self.has_release_5().await
+    pub fn may_rely_on_key_locks(&self) -> bool {
+        self.log.is_none() && self.listing.is_none() && !self.may_release_next_locks()
     }
 
     /// Returns whether its queries read one snapshot, although it may write.
@@ -215,22 +209,6 @@ impl Transaction {
             self.call_read(view, self.snapshot.known, Vec::new()).await?.map_err(refusal_error)?;
         }
         Ok(())
-    }
-
-    /// Locks all rows of a table, and the gaps between them. It costs a scan, which only a
-    /// leader of release 4 needs.
-    pub(super) async fn lock_rows(&mut self, table: u32, access: Access) -> Result<()> {
-        let never = Expr::Constant(false.into(), Type::Bool);
-        let no_rows = encode_filter(&[never], &Table::default(), 0, &|_| Some(false.into()));
-        let mut cursor = [Cursor::scan(prefix_span(&index_prefix(table, 0)), false, no_rows)];
-        self.lock_reads().await?;
-        self.lock_marks.ignores_reads = true;
-        let mut result = Ok(());
-        while result.is_ok() && !cursor[0].is_done() {
-            result = self.fetch(&mut cursor, PAGE_ROWS, access).await.map(drop);
-        }
-        self.lock_marks.ignores_reads = false;
-        result
     }
 
     /// Locks a key of a [`LockSpace`]. Returns false if it does not wait, and the key is taken.

@@ -71,10 +71,6 @@ impl Map for MemoryMap {
                 Ok(state.reads.remove(&number).map_or(Response::Done, |_| Response::Done))
             }
             Request::Now => Ok(Response::Now(now, now)),
-            Request::IsUpgraded
-            | Request::HasFeed
-            | Request::HasDowngrade
-            | Request::HasRelease5 => Ok(Response::IsUpgraded(true)),
             Request::Mark => Ok(Response::Mark(now.0)),
             Request::Locks(_) => Ok(Response::Locks(Box::default())),
             Request::RangeStarts(span) => {

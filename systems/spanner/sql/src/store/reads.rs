@@ -66,9 +66,6 @@ impl Transaction {
             self.mark_before_explicit_lock().await?;
         }
         let access = self.resolve(access);
-        if let Access::Tried(_) = access {
-            Box::pin(self.require_upgrade("NOWAIT and SKIP LOCKED")).await?;
-        }
         // A transaction often writes just what it has read. One call then serves both purposes.
         let locks_log = self.has_unlocked_reads()
             && matches!(access, Access::Locked(_))

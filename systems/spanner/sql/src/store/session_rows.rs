@@ -214,15 +214,10 @@ impl Transaction {
         self.new_in_session.clear();
         let catalog = self.snapshot.catalog.clone();
         let mut oids = Vec::from_iter(lock(&self.database.rows.0).present_oids());
-        let earlier = oids.len();
         if let Some(base) = &self.base {
             let temporary =
                 catalog.relations.values().filter(|it| catalog.is_temporary(it.properties()));
             oids.extend(temporary.map(Relation::oid).filter(|it| !base.relations.contains_key(it)));
-        }
-        // Release 4 looks for the state of every sequence in the map.
-        if oids.len() > earlier && !self.has_release_5().await? {
-            oids.truncate(earlier);
         }
         if oids.is_empty() {
             return Ok(());

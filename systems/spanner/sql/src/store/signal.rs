@@ -26,8 +26,6 @@ pub struct Signal {
     waker: Mutex<Option<Waker>>,
     /// The earliest time that the session may still read, or 0.
     held_time: AtomicU64,
-    /// Whether the session has learned that no node runs release 3.
-    pub(super) is_upgraded: AtomicBool,
     /// Whether the last check of its SKIP LOCKED has failed.
     pub(super) has_missed_row: AtomicBool,
 }

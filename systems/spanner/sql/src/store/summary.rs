@@ -2,7 +2,7 @@
 //!
 //! A page still has the first row of each group, and every row that the replica cannot judge. The
 //! caller treats those like any others, so it creates the groups and raises the errors. All further
-//! rows go into one summary at the end of the page. An earlier release returns only rows.
+//! rows go into one summary at the end of the page.
 
 use std::slice;
 

@@ -45,13 +45,8 @@ impl Transaction {
         }
         if spans.is_empty() {
             return Ok(());
-        } else if self.has_release_5().await? {
-            return Box::pin(self.lock_spans(&spans, Lock::Exclusive, true)).await.map(drop);
         }
-        for table in tables {
-            Box::pin(self.lock_rows(*table, Lock::Exclusive.into())).await?;
-        }
-        Ok(())
+        Box::pin(self.lock_spans(&spans, Lock::Exclusive, true)).await.map(drop)
     }
 
     /// Locks a table for a change, at once with the other partitions that the definition needs.
@@ -65,15 +60,8 @@ impl Transaction {
 
     /// Locks all keys of some tables. Returns false if it does not wait, and one is taken.
     pub async fn lock_tables(&mut self, tables: &[u32], lock: Lock, waits: bool) -> Result<bool> {
-        if self.has_release_5().await? {
-            let spans = Vec::from_iter(tables.iter().flat_map(|it| self.spans_of(*it)));
-            return Box::pin(self.lock_spans(&spans, lock, waits)).await;
-        }
-        let access = if waits { Access::Locked(lock) } else { Access::Tried(lock) };
-        for table in tables {
-            self.lock_rows(*table, access).await?;
-        }
-        Ok(true)
+        let spans = Vec::from_iter(tables.iter().flat_map(|it| self.spans_of(*it)));
+        Box::pin(self.lock_spans(&spans, lock, waits)).await
     }
 
     /// Returns the keys of a table that other sessions may lock. The helpers of a new index write

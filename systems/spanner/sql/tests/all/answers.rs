@@ -1,14 +1,13 @@
 //! The answers of one session.
 
 mod limits;
-mod released;
+pub mod released;
 mod search;
 mod values;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 
-use crate::client::{TestMap, node, replay, run};
+use crate::client::{node, replay, run};
 
 /// The output of PostgreSQL 15 under `psql -eAt -v VERBOSITY=sqlstate -P null=NULL`.
 const TRANSCRIPTS: &[&str] = &[
@@ -147,46 +146,6 @@ fn the_user_learns_that_an_index_has_no_entries() {
         let answer = run(&mut session, &format!("create index on t using {key}"));
         assert_eq!(answer, "NOTICE:  00000\nCREATE INDEX", "{key}");
     }
-}
-
-#[test]
-fn no_definition_has_what_a_node_of_an_earlier_release_would_misread() {
-    let map = Arc::<TestMap>::default();
-    map.has_old_node.store(true, SeqCst);
-    let mut session = node(&map);
-    for (text, answer) in [
-        ("create table t (a text collate \"default\", n name)", "CREATE TABLE"),
-        ("create index on t (a collate \"C\")", "WARNING:  01000\nCREATE INDEX"),
-        ("create table f () with (fillfactor = 70)", "WARNING:  01000\nCREATE TABLE"),
-        ("select count(reloptions) from pg_class", "0"),
-        ("create view v as select a collate \"C\", n::text from t", "CREATE VIEW"),
-        ("create index on t (lower(a collate \"C\"))", "WARNING:  01000\nCREATE INDEX"),
-        (
-            "create index on t (lower(n), upper(a collate ucs_basic))",
-            "WARNING:  01000\nCREATE INDEX",
-        ),
-        ("alter table t add b text collate \"C\"", "WARNING:  01000\nALTER TABLE"),
-        ("create domain d as text collate \"POSIX\"", "WARNING:  01000\nCREATE DOMAIN"),
-        ("create table u as select n::text from t", "WARNING:  01000\nSELECT 0"),
-        ("insert into t values ('', '', 'É') returning lower(b)", "é\nINSERT 0 1"),
-        ("select count(*) from pg_indexes where indexdef ~ 'COLLATE'", "0"),
-        ("alter table t add c text collate \"en_US\"", "ERROR:  55000"),
-        ("create type pair as (a int)", "ERROR:  55000"),
-        ("create view w as table t with check option", "ERROR:  55000"),
-    ] {
-        assert_eq!(run(&mut session, text), answer, "{text}");
-    }
-}
-
-#[test]
-fn a_cluster_that_has_collations_keeps_obeying_them_during_an_upgrade() {
-    let map = Arc::<TestMap>::default();
-    run(&mut node(&map), "create table t (a text collate \"C\")");
-    map.has_old_node.store(true, SeqCst);
-    let mut session = node(&map);
-    assert_eq!(run(&mut session, "alter table t add b text collate \"C\""), "ALTER TABLE");
-    run(&mut session, "insert into t values ('É', 'É')");
-    assert_eq!(run(&mut session, "select lower(a), lower(b) from t"), "É|É");
 }
 
 /// Returns a chain of queries in WITH, each of which joins the one before it with some tables.

@@ -1,6 +1,5 @@
 //! Definitions that fill a table's index or column: at once, or in batches if the table is large.
 
-use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 
 use spanner_sql::{Database, Limits, Session, Sizes};
@@ -102,11 +101,11 @@ fn an_index_has_only_the_entries_of_the_build_that_commits() {
 #[test]
 fn a_column_has_only_the_values_of_the_definition_that_commits() {
     let map = Arc::<TestMap>::default();
-    // A new column then has no missing value.
-    map.has_release_4.store(true, SeqCst);
     let session = &mut connect(&large_database(&map));
-    let undone = "begin; alter table t add x int default 7; select sum(x) from t; rollback";
-    assert_eq!(run(session, undone), "BEGIN\nALTER TABLE\n4200\nROLLBACK");
+    // The value is too long for the catalog.
+    let undone = "begin; alter table t add x text default repeat('7', 1100); \
+        select sum(length(x)) from t; rollback";
+    assert_eq!(run(session, undone), "BEGIN\nALTER TABLE\n660000\nROLLBACK");
     assert_eq!(run(session, "select * from t where k = 5"), "5|5");
     assert_eq!(run(session, "alter table t add a int"), "ALTER TABLE");
     run(session, "begin; insert into t values (600); alter table t add b int not null default 2");

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use crate::answers::released::{define_in_routine, upgraded_session};
 use crate::client::{TestMap, connect, node, replay, run, wait, with_peer};
 
 #[test]
@@ -70,8 +71,9 @@ fn a_tid_that_no_query_has_returned_is_refused() {
 
 #[test]
 fn system_columns_yield_to_the_columns_and_variables_of_users() {
-    let mut session = node(&Arc::default());
-    run(&mut session, "do 'begin create table a (ctid int); end'; insert into a values (7)");
+    let mut session = upgraded_session();
+    define_in_routine(&mut session, "create table a (ctid int)");
+    run(&mut session, "insert into a values (7)");
     run(&mut session, "create table b (n int); insert into b values (1)");
     assert_eq!(run(&mut session, "select (select ctid + n from b) from a"), "8");
     let routines = "create function f(ctid int) returns int return (select ctid + n from b); \

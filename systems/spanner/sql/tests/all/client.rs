@@ -32,10 +32,8 @@ pub struct TestMap {
     pub strong_reads: AtomicUsize,
     /// Whether those reads fail.
     pub is_cut_off: AtomicBool,
-    /// Whether one node runs release 3.
-    pub has_old_node: AtomicBool,
-    /// Whether one node runs release 4.
-    pub has_release_4: AtomicBool,
+    /// Whether the cluster has version 5.
+    pub is_upgrading: AtomicBool,
     /// The number of commits that succeed before `refusal` applies.
     pub spared: AtomicUsize,
     /// The answer to the next commit.
@@ -85,14 +83,6 @@ impl Map for TestMap {
             if self.is_cut_off.load(SeqCst) {
                 return Box::pin(async { Err(Refusal::Unavailable("no leader answers".into())) });
             }
-        }
-        if request == Request::IsUpgraded && self.has_old_node.load(SeqCst) {
-            return Box::pin(async { Ok(Response::IsUpgraded(false)) });
-        }
-        if request == Request::HasRelease5
-            && (self.has_old_node.load(SeqCst) || self.has_release_4.load(SeqCst))
-        {
-            return Box::pin(async { Ok(Response::IsUpgraded(false)) });
         }
         if let Request::Commit { transaction, .. } = &request {
             self.ages.lock().unwrap().push(transaction.age);
@@ -152,6 +142,10 @@ impl Map for TestMap {
             wait(self.inner.sleep(Duration::from_micros(step)));
         }
         self.inner.now()
+    }
+
+    fn is_upgrading(&self) -> bool {
+        self.is_upgrading.load(SeqCst)
     }
 
     fn temporary_files(&self) -> Option<&dyn TemporaryFiles> {

@@ -1,9 +1,7 @@
 //! Definitions of transactions that are open at the same time.
 //!
 //! The in-memory map never blocks on a lock. So related definitions conflict here as they do
-//! after a lost lock, or beside a node of release 4, and the later commit must fail.
-
-use std::sync::atomic::Ordering::SeqCst;
+//! after a lost lock, and the later commit must fail.
 
 use spanner_keys::Refusal;
 use spanner_sql::Session;
@@ -164,24 +162,6 @@ fn a_definition_finds_room_for_many_oids_between_those_of_others() {
         "41"
     );
     assert_eq!(run(c, SHARED_OIDS), "");
-}
-
-#[test]
-fn a_node_that_claims_no_oids_cannot_share_one() {
-    for own in [
-        "create table a (n int)",
-        "create table a (n int); drop table a",
-        "alter table log add check (v > 0)",
-        "alter table log add foreign key (v) references t",
-        "create policy a on log using (true)",
-        "create type a as (n int)",
-    ] {
-        let (map, mut a, mut b) = two_nodes();
-        succeed(&mut a, &format!("begin; {own}"));
-        map.has_release_4.store(true, SeqCst);
-        succeed(&mut b, "create table b (n int)");
-        assert_eq!(run(&mut a, "commit"), "ERROR:  40001", "{own}");
-    }
 }
 
 #[test]

@@ -212,22 +212,6 @@ fn skip_locked_does_not_depend_on_the_rows_that_it_has_read_ahead() {
 }
 
 #[test]
-fn every_transaction_is_serializable_until_all_nodes_are_upgraded() {
-    let (map, mut a, mut b) = on_two_nodes(Arc::new(RowLocks::default()));
-    for (has_earlier_node, written) in [(true, "ERROR:  40001"), (false, "UPDATE 1")] {
-        map.has_earlier_node.store(has_earlier_node, SeqCst);
-        run(&mut b, "begin isolation level read committed; select sum(v) from t");
-        run(&mut a, "update t set v = v + 1 where k = 1");
-        assert_eq!(run(&mut b, "update t set v = 0 where k = 2"), written);
-        run(&mut b, "rollback");
-        let found = if has_earlier_node { "ERROR:  55000" } else { "1" };
-        for rest in ["and pg_try_advisory_lock(1)", "for update nowait"] {
-            assert_eq!(run(&mut b, &format!("select k from t where k = 1 {rest}")), found);
-        }
-    }
-}
-
-#[test]
 fn no_query_shows_writes_whose_locks_are_lost_on_top_of_a_later_commit() {
     for (level, answer) in [("read committed", "ERROR:  40001"), ("repeatable read", "3")] {
         for query in ["select sum(v) from t", "select sum(v) from t where k in (1, 2, 3)"] {
@@ -359,7 +343,6 @@ struct RowLocks {
     /// The keys that any transaction has asked to share.
     shared: Mutex<BTreeSet<Span>>,
     before_row_lock: Mutex<Option<Box<dyn FnOnce() + Send>>>,
-    has_earlier_node: AtomicBool,
     /// Whether it confirms no lock.
     has_lost_locks: AtomicBool,
     /// Whether each exclusive lock is granted only after the time of any `lock_timeout`.
@@ -376,7 +359,8 @@ impl Map for RowLocks {
         match &request {
             Request::Withdraw(_) => self.is_withdrawn.store(true, SeqCst),
             Request::Read {
-                view: View::Locked(_, Lock::Exclusive) | View::Present(..), ..
+                view: View::Locked(_, Lock::Exclusive) | View::Present(..) | View::Lasting(..),
+                ..
             } if self.is_contended.load(SeqCst) => {
                 return Box::pin(async move {
                     yield_once().await;
@@ -386,10 +370,6 @@ impl Map for RowLocks {
                     self.inner.call(request).await
                 });
             }
-            Request::IsUpgraded => {
-                let is_upgraded = !self.has_earlier_node.load(SeqCst);
-                return Box::pin(ready(Ok(Response::IsUpgraded(is_upgraded))));
-            }
             Request::Read { view: View::Locked(..), reads, .. }
                 if reads.is_empty() && self.has_lost_locks.load(SeqCst) =>
             {
@@ -397,7 +377,7 @@ impl Map for RowLocks {
             }
             // The keys of advisory locks follow the catalog, before those of all tables.
             Request::Read {
-                view: View::Locked(locker, _) | View::Present(locker, _),
+                view: View::Locked(locker, _) | View::Present(locker, _) | View::Lasting(locker, ..),
                 reads,
                 ..
             } if locker.is_patient()

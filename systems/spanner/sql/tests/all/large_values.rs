@@ -393,15 +393,6 @@ fn values_of_64_mebibytes_are_stored_and_larger_ones_are_refused() {
 }
 
 #[test]
-fn a_large_row_waits_for_the_upgrade_of_release_4() {
-    let (map, mut session, _) = two_large_rows();
-    map.has_release_4.store(true, SeqCst);
-    let insert = |bytes| format!("insert into t values (3, 0, repeat('c', {bytes}))");
-    assert_eq!(run(&mut session, &insert(2_000_000)), "ERROR:  55000");
-    assert_eq!(run(&mut session, &insert(1_000_000)), "INSERT 0 1");
-}
-
-#[test]
 fn an_index_with_the_number_of_the_chunks_must_be_rebuilt_before_a_large_row() {
     let map = Arc::<TestMap>::default();
     let database = Database::new(map.clone(), Limits::default());

@@ -1,11 +1,9 @@
 //! New columns whose value in the earlier rows is only in the catalog.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 
 use crate::backfill::large_database;
 use crate::client::{TestMap, connect, node, run, with_sample};
-use crate::schema::stored_catalog;
 use crate::tables::follow;
 use crate::transactions::two_nodes;
 
@@ -34,29 +32,13 @@ fn a_long_default_is_written_to_the_rows() {
 }
 
 #[test]
-fn rows_are_rewritten_until_all_nodes_know_missing_values() {
-    let (map, mut a, _) = two_nodes();
-    let latest_format = || stored_catalog(&map).iter().map(|(_, value)| value[0]).max();
-    map.has_release_4.store(true, SeqCst);
-    run(&mut a, "alter table t add old int default 1");
-    assert_eq!(latest_format(), Some(1));
-    map.has_release_4.store(false, SeqCst);
-    run(&mut a, "alter table t add new int default 2");
-    assert_eq!(latest_format(), Some(5));
-    assert_eq!(run(&mut a, HAS_MISSING), "new");
-    assert_eq!(run(&mut a, "select sum(old), sum(new) from t"), "300|600");
-}
-
-#[test]
 fn the_batches_of_a_failed_definition_change_no_missing_value() {
     let map = Arc::<TestMap>::default();
     let session = &mut connect(&large_database(&map));
     run(session, "alter table t add a int default 1");
-    map.has_release_4.store(true, SeqCst);
-    let undone = "begin; alter table t drop a; alter table t add x int default 7; rollback";
-    run(session, "begin; alter table t add x int default 7; rollback");
-    run(session, undone);
-    map.has_release_4.store(false, SeqCst);
+    let long = "alter table t add x text default repeat('7', 1100)";
+    assert_eq!(run(session, &format!("begin; {long}; rollback")), "BEGIN\nALTER TABLE\nROLLBACK");
+    run(session, &format!("begin; alter table t drop a; {long}; rollback"));
     assert_eq!(run(session, "alter table t add b int default 2"), "ALTER TABLE");
     assert_eq!(run(&mut node(&map), "select sum(a), sum(b) from t"), "600|1200");
 }

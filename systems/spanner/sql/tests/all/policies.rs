@@ -87,7 +87,7 @@ fn a_change_that_a_policy_cannot_follow_is_refused() {
 }
 
 #[test]
-fn policies_and_new_grants_wait_for_the_upgrade_of_all_nodes() {
+fn policies_and_grants_are_stored_for_other_nodes() {
     let map = Arc::<TestMap>::default();
     let mut session = node(&map);
     add_documents(&mut session);
@@ -107,12 +107,7 @@ fn policies_and_new_grants_wait_for_the_upgrade_of_all_nodes() {
         "grant execute on function f to ann with grant option",
         "alter default privileges grant select on tables to ann",
     ];
-    map.has_release_4.store(true, SeqCst);
-    for text in statements {
-        assert_eq!(run(&mut session, text), "ERROR:  55000", "{text}");
-    }
     assert_eq!(stored_fields(), 0);
-    map.has_release_4.store(false, SeqCst);
     for text in statements.into_iter().chain(["set role ann; grant select on doc to staff"]) {
         assert!(!run(&mut session, text).contains("ERROR"), "{text}");
     }

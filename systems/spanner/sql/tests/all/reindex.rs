@@ -1,13 +1,13 @@
 //! REINDEX.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 
 use spanner_keys::{Request, Span, Timestamp, Transaction, Write};
 use spanner_sql::{Map, Session};
 
 use crate::backfill::large_database;
 use crate::client::{TestMap, connect, run, wait};
+use crate::schema::{other_node, strip_from_catalog};
 use crate::tables::follow;
 use crate::transactions::two_nodes;
 
@@ -83,15 +83,15 @@ fn a_concurrent_reindex_follows_an_index_that_gets_another_name() {
 
 #[test]
 fn reindex_gives_entries_to_a_gin_index_of_release_4() {
-    let (map, mut a, mut b) = two_nodes();
-    run(&mut a, "create table d (j jsonb); insert into d select to_jsonb(array[k]) from t");
+    let (map, mut a, _) = two_nodes();
+    run(&mut a, "create table d (j jsonb); create index words on d using gin (j)");
+    strip_from_catalog(&map, r#","is_inverted":true"#);
+    let [mut a, mut b] = [20, 21].map(|number| connect(&other_node(&map, number)));
+    run(&mut a, "insert into d select to_jsonb(array[k]) from t");
     let is_used =
         |it: &mut Session| run(it, "explain select from d where j @> '[7]'").contains("words");
-    map.has_release_4.store(true, SeqCst);
-    run(&mut a, "create index words on d using gin (j)");
-    assert_eq!(run(&mut a, "reindex index words"), "REINDEX");
     assert!(!is_used(&mut a));
-    map.has_release_4.store(false, SeqCst);
+    assert_eq!(run(&mut b, "select j from d where j @> '[7]'"), "[7]");
     assert_eq!(run(&mut a, "reindex index words"), "REINDEX");
     assert!(is_used(&mut a));
     assert_eq!(run(&mut b, "select j from d where j @> '[7]'"), "[7]");

@@ -88,20 +88,6 @@ fn missing_features_are_refused() {
 }
 
 #[test]
-fn definitions_that_an_earlier_node_cannot_read_wait_for_its_upgrade() {
-    let map: Arc<TestMap> = Arc::default();
-    map.has_old_node.store(true, SeqCst);
-    let mut session = with_table(&map);
-    define(&mut session, "create table c (a int references t)");
-    for has_old_node in [true, false] {
-        map.has_old_node.store(has_old_node, SeqCst);
-        for text in [ADD_ONE, "alter table c disable trigger all"] {
-            assert_eq!(run(&mut session, text) == "ERROR:  55000", has_old_node, "{text}");
-        }
-    }
-}
-
-#[test]
 fn only_a_superuser_connects_as_a_replica() {
     let database = Database::new(Arc::<TestMap>::default(), Limits::default());
     define(&mut connect(&database), "create role guest login");

@@ -41,6 +41,21 @@ pub fn stored_catalog(map: &TestMap) -> Vec<(Bytes, Bytes)> {
     }
 }
 
+/// Removes a piece of JSON from the stored catalog. Only a node that starts later notices that.
+pub fn strip_from_catalog(map: &Arc<TestMap>, json: &str) {
+    let mut writes = Vec::new();
+    for (key, value) in stored_catalog(map) {
+        if let Ok(text) = str::from_utf8(&value)
+            && text.contains(json)
+        {
+            writes.push(Write::Put(key, text.replace(json, "").into()));
+        }
+    }
+    assert!(!writes.is_empty(), "No definition has {json}.");
+    let transaction = other_node(map, 9).begin();
+    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+}
+
 #[test]
 fn template1_admits_sessions_and_stays_empty() {
     let map = Arc::<TestMap>::default();
@@ -69,9 +84,6 @@ fn template1_admits_sessions_and_stays_empty() {
     let revoke = "revoke connect on database template1 from public";
     assert_eq!(run(&mut admin, revoke), "REVOKE");
     assert_eq!(log_in(&other_node(&map, 2), "ann", "template1").err(), Some("42501"));
-    let mixed = Arc::<TestMap>::default();
-    mixed.has_old_node.store(true, SeqCst);
-    assert_eq!(run(&mut connect(&other_node(&mixed, 1)), revoke), "ERROR:  55000");
 }
 
 #[test]
@@ -137,23 +149,40 @@ fn definitions_without_new_features_keep_the_first_format() {
         create view w as select * from public.u; alter table u owner to postgres; \
         truncate u restart identity; alter table log rename to renamed";
     assert!(!run(&mut a, statements).contains("ERROR"));
-    // Earlier releases accept these clauses, so they are stored only after the upgrade.
-    map.has_old_node.store(true, SeqCst);
-    let ignored = "create table f (a text) with (fillfactor = 90); \
-        create index on f (a collate \"C\")";
-    assert!(!run(&mut node(&map), ignored).contains("ERROR"));
     assert!(stored_catalog(&map).iter().all(|(_, value)| value[0] == 1));
 }
 
 #[test]
-fn a_type_that_an_earlier_release_lacks_raises_the_format_of_its_table() {
-    for (ty, version) in [("json", 1), ("inet[]", 2), ("jsonb", 2), ("bit", 4), ("int4range", 4)] {
+fn a_table_keeps_the_first_format_unless_that_lacks_a_part_of_it() {
+    for (ty, version) in [("inet[]", 1), ("jsonb", 1), ("bit", 1), ("text collate \"C\"", 5)] {
         let (map, mut a, mut b) = two_nodes();
         run(&mut a, &format!("create table u (id int primary key, v {ty})"));
         let versions = stored_catalog(&map).into_iter().map(|(_, value)| value[0]);
         assert_eq!(versions.max(), Some(version), "{ty}");
         assert_eq!(run(&mut b, "select count(v) from u"), "0");
     }
+}
+
+#[test]
+fn only_a_temporary_definition_has_a_tid_during_an_upgrade() {
+    let (map, mut a, _) = two_nodes();
+    for text in [
+        "create view w as select ctid as place from t",
+        "create function f(tid[]) returns int return 1",
+        "create function f() returns tid return (select min(ctid) from t)",
+        "create type pair as (place tid)",
+        "create domain place as tid",
+    ] {
+        map.is_upgrading.store(true, SeqCst);
+        assert_eq!(run(&mut a, text), "ERROR:  55000", "{text}");
+        map.is_upgrading.store(false, SeqCst);
+        assert!(!run(&mut a, &format!("begin; {text}; rollback")).contains("ERROR"), "{text}");
+    }
+    map.is_upgrading.store(true, SeqCst);
+    assert_eq!(
+        run(&mut a, "create temp table places as select ctid as place from t"),
+        "SELECT 300"
+    );
 }
 
 #[test]

@@ -111,11 +111,10 @@ fn a_failed_statement_takes_back_no_value_of_a_new_sequence() {
 #[test]
 fn a_change_of_the_schema_that_has_lost_its_lock_sees_no_later_sequence() {
     for rival in ["drop table n", "truncate n restart identity"] {
-        let (map, mut a, mut b) = two_nodes();
-        // A definition then locks the whole catalog.
-        map.has_release_4.store(true, std::sync::atomic::Ordering::SeqCst);
+        let (_, mut a, mut b) = two_nodes();
         run(&mut a, &format!("create table n (id serial); {INSERT}"));
-        run(&mut b, "begin; create table own ()");
+        // After a read of a system table, a definition locks the whole catalog.
+        run(&mut b, "begin; select count(*) from pg_class; create table own ()");
         run(&mut a, rival);
         assert_eq!(run(&mut b, INSERT), "ERROR:  40001", "{rival}");
     }

@@ -25,7 +25,7 @@ fn an_exclusion_of_equal_values_behaves_as_in_postgresql() {
 }
 
 #[test]
-fn other_exclusions_are_refused_and_all_wait_for_the_upgrade() {
+fn other_exclusions_are_refused() {
     let map = Arc::<TestMap>::default();
     let mut session = node(&map);
     run(&mut session, "create table t (n int, r int4range)");
@@ -33,8 +33,6 @@ fn other_exclusions_are_refused_and_all_wait_for_the_upgrade() {
         let answer = run(&mut session, &format!("alter table t add exclude {form}"));
         assert_eq!(answer, "ERROR:  0A000", "{form}");
     }
-    map.has_old_node.store(true, SeqCst);
-    assert_eq!(run(&mut node(&map), "alter table t add exclude (n with =)"), "ERROR:  55000");
 }
 
 #[test]

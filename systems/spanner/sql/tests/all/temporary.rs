@@ -472,12 +472,10 @@ fn a_survivor_keeps_its_rows_although_it_lacks_a_temporary_sequence() {
 }
 
 #[test]
-fn release_4_keeps_temporary_rows_in_the_cluster_until_their_lease_ends() {
-    let (map, _, mut session) = start(None);
-    map.has_release_4.store(true, SeqCst);
+fn temporary_rows_stay_in_the_cluster_until_their_lease_ends() {
+    let (map, _, mut session) = start(Some(0));
     run(&mut session, &format!("{TABLE}; {FILL}"));
     assert_eq!(stored_rows(&map).len(), 201);
-    map.has_release_4.store(false, SeqCst);
     assert_eq!(run(&mut session, "delete from t where u > 50"), "DELETE 50");
     assert_eq!(stored_rows(&map).len(), 101);
 

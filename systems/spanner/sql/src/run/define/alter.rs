@@ -173,7 +173,7 @@ impl Context {
                 self.alter_sequence(sequence, options).await
             }
             (Relation::View(view), Alteration::SetParameters(options)) => {
-                self.set_view_options(view.clone(), options).await
+                self.set_view_options(view.clone(), options)
             }
             _ => Err(Error::unsupported("this form of ALTER")),
         }
@@ -217,7 +217,7 @@ impl Context {
             }
             Alteration::RenameConstraint(old, new) => self.rename_constraint(table, old, new),
             Alteration::SetTriggers(choice, state) => {
-                self.set_triggers(table, choice, *state, is_only).await
+                self.set_triggers(table, choice, *state, is_only)
             }
             Alteration::ValidateConstraint(name) => self.validate_constraint(table, name).await,
             Alteration::SetTiming(name, timing) => self.set_timing(table, name, *timing).await,

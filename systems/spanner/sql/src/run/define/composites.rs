@@ -9,12 +9,11 @@ use crate::catalog::{Column, Composite, Kind, Object, TypeOid};
 use crate::run::SessionState;
 
 impl SessionState {
-    pub(super) async fn create_composite(
+    pub(super) fn create_composite(
         &mut self,
         name: &Name,
         attributes: &[ast::Column],
     ) -> Result<()> {
-        self.transaction.require_upgrade("composite types").await?;
         let schema = self.type_schema(name)?;
         let mut composite = Composite { class: self.new_oid(), attributes: Vec::new() };
         attributes.iter().try_for_each(|it| self.add_attribute(&mut composite, it))?;

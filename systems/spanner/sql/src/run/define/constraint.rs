@@ -183,9 +183,7 @@ impl Context {
             ast::Expr::Column(_, name, _) => Some(name.clone()),
             _ => None,
         };
-        if index.is_exclusion {
-            self.transaction.require_release_5("EXCLUDE").await?;
-        } else {
+        if !index.is_exclusion {
             table.column_list(&Vec::from_iter(index.keys.iter().filter_map(column)))?;
         }
         if let Some(name) = name {

@@ -290,9 +290,8 @@ impl SessionState {
         self.transaction.buffer.clear(&oid.to_be_bytes());
         let properties = self.new_properties(place.schema);
         self.check_tids(&properties, &columns)?;
-        let mut table =
+        let table =
             Table { oid, name: place.name.clone(), columns, properties, ..Table::default() };
-        self.adapt_to_old_nodes(&mut table)?;
         self.put(Relation::Table(table.into()));
         Ok(oid)
     }

@@ -127,16 +127,13 @@ impl SessionState {
     }
 
     /// Fails if a definition has changed the contents of `template1`, which new databases would
-    /// lack. Its own rights and settings can change once all nodes know it.
-    pub(super) async fn check_template(
+    /// lack. Its own rights and settings can change.
+    pub(super) fn check_template(
         &self,
         definition: &Definition,
         before: &Arc<Catalog>,
     ) -> Result<()> {
         let after = self.catalog();
-        if before.object(TEMPLATE_DATABASE) != after.object(TEMPLATE_DATABASE) {
-            self.transaction.require_release_5("a change of template1").await?;
-        }
         if self.transaction.database.login.database != TEMPLATE_DATABASE {
             return Ok(());
         }

@@ -143,8 +143,6 @@ impl Context {
     ) -> Result<()> {
         let table = self.table(oid)?;
         let mut index = self.bind_index(&table, new)?;
-        // While a node runs release 4, the index is what that would have made.
-        index.is_inverted = index.is_inverted && self.transaction.has_release_5().await?;
         index.name = match &new.name {
             Some(name) => name.clone(),
             None => self.index_name(&table, &index, purpose)?,

@@ -11,8 +11,8 @@ use crate::run::Context;
 
 impl Context {
     /// Fails if a definition has changed the result of a function that an index or a generated
-    /// column uses, or has added such a use while a node lacks those.
-    pub(super) async fn check_inlined_routines(&self, before: &Arc<Catalog>) -> Result<()> {
+    /// column uses.
+    pub(super) fn check_inlined_routines(&self, before: &Arc<Catalog>) -> Result<()> {
         let names = self.namespace().stored();
         let before = Namespace::of_stored_texts(before, names.scope.database);
         let is_candidate = |it: &Routine| it.declared_volatility() == Volatility::Immutable;
@@ -23,33 +23,23 @@ impl Context {
             let Some(current) = names.catalog.object(object.oid) else { continue };
             let call = quote_name(&current.name) + "(";
             for table in callers.iter().filter(|it| may_compute_with(it, &call)) {
-                let is_same = inlined_body(&before, object) == inlined_body(&names, current);
-                let is_old = before.catalog.table(table.oid).is_ok_and(|it| Arc::ptr_eq(it, table));
-                if is_same && is_old {
-                    continue;
+                if inlined_body(&before, object) == inlined_body(&names, current) {
+                    break;
                 }
                 let rules = self.bind(|it| it.rules(table))?;
                 let of_indexes =
                     rules.indexes.iter().flat_map(|it| it.keys.iter().chain(&it.predicate));
+                let mut exprs = of_indexes.chain(rules.generated.iter().map(|it| &it.1));
                 let is_call =
                     &mut |it: &Expr| matches!(it, Expr::Routine(call, _) if call.oid == object.oid);
-                if !of_indexes
-                    .chain(rules.generated.iter().map(|it| &it.1))
-                    .any(|it| it.contains(is_call))
-                {
-                    continue;
-                } else if !is_same {
+                if exprs.any(|it| it.contains(is_call)) {
+                    let feature = format!("this change of the function {}", object.name);
                     let hint = format!(
                         "Drop the index or the generated column of \"{}\" that calls it first.",
                         table.name
                     );
-                    return Err(Error::unsupported(format!(
-                        "this change of the function {}",
-                        object.name
-                    ))
-                    .with_hint(hint));
+                    return Err(Error::unsupported(feature).with_hint(hint));
                 }
-                self.transaction.require_release_5("a function in an index or a column").await?;
             }
         }
         Ok(())

@@ -42,11 +42,6 @@ impl Context {
             // A definition has called a function, and locks the changes of that with its own.
             return self.define_checked(definition).await;
         }
-        if !self.transaction.has_release_5().await? {
-            self.transaction.lock_catalog().await?;
-            self.begin_version();
-            return self.define_checked(definition).await;
-        }
         let variables = self.variables.clone();
         let notices = self.notices.len();
         let used = self.transaction.used.len();

@@ -30,7 +30,7 @@ mod sequences;
 mod temporary;
 mod triggers;
 mod types;
-mod upgrades;
+mod version;
 mod views;
 
 use std::sync::Arc;
@@ -41,16 +41,12 @@ use spanner_values::stored::encode_key;
 use spanner_values::{Deparser, Environment, Expr, Result, Type, Value, code, fail};
 
 use crate::bind::{Binder, check_stored_constant};
-use crate::catalog::{
-    Catalog, FIRST_OID, Object, Properties, Relation, STATEMENTS, Table, index_prefix,
-};
+use crate::catalog::{Catalog, FIRST_OID, Object, Properties, Relation, Table, index_prefix};
 use crate::logical::{Query, Rules, Work};
 use crate::plan::{PhysicalPlan, plan};
 use crate::run::{Context, Frame, Operator, RowChange, SessionState, Spool, TablePages};
 use crate::statistics::Statistics;
 use crate::store::{listing_conflict, refusal_error};
-
-pub use self::upgrades::OldNodes;
 
 /// The classes of the errors that another catalog may not cause.
 const DEFINITION_ERRORS: [&str; 4] = ["0A", "23", "2B", "42"];
@@ -91,10 +87,6 @@ impl Context {
     /// Makes a change with all that follows from it. Returns the number of rows, if it has a query.
     async fn define_checked(&mut self, definition: &Definition) -> Result<Option<usize>> {
         self.check_session()?;
-        self.ask_for_old_nodes().await?;
-        if let Some(feature) = feature_of_release_5(definition) {
-            self.transaction.require_release_5(feature).await?;
-        }
         let before = self.before_alteration(definition);
         let catalog = self.catalog();
         let mark = self.transaction.buffer.mark();
@@ -108,17 +100,13 @@ impl Context {
         if let Some(before) = before {
             self.respell_routine_uses(&before)?;
         }
-        if has_mixed_key(&self.catalog()) && !has_mixed_key(&catalog) {
-            let feature = "a foreign key between char(n) and another type";
-            self.transaction.require_release_5(feature).await?;
-        }
-        Box::pin(self.check_template(definition, &catalog)).await?;
+        self.check_template(definition, &catalog)?;
+        self.check_version(&catalog)?;
         self.grant_defaults(&catalog);
         self.inherit_triggers()?;
         self.check_temporary_references()?;
         self.check_tables_in_use(&catalog, mark)?;
-        self.check_inlined_routines(&catalog).await?;
-        self.check_new_collations().await?;
+        self.check_inlined_routines(&catalog)?;
         Ok(count)
     }
 
@@ -181,9 +169,7 @@ impl Context {
             Definition::CreateView { name, replaces, columns, text } => {
                 self.create_view(name, *replaces, columns, text)?;
             }
-            Definition::CreateViewWith(view, options) => {
-                self.create_view_with(view, options).await?
-            }
+            Definition::CreateViewWith(view, options) => self.create_view_with(view, options)?,
             Definition::Alter { kind, name, is_optional, alterations } if is_relation(*kind) => {
                 self.alter_relation(*kind, name, *is_optional, alterations).await?
             }
@@ -211,7 +197,7 @@ impl Context {
             Definition::CreateRole { name, options } => self.create_role(name, options),
             Definition::CreateEnum { name, labels } => self.create_enum(name, labels),
             Definition::CreateComposite { name, attributes } => {
-                self.create_composite(name, attributes).await
+                self.create_composite(name, attributes)
             }
             Definition::CreateDomain { name, base } => self.create_domain(name, base),
             Definition::CreateExtension { name, is_optional, schema, version } => {
@@ -403,7 +389,6 @@ impl SessionState {
     fn edit_table(&mut self, oid: u32, change: impl FnOnce(&mut Table)) -> Result<Arc<Table>> {
         let mut table = Table::clone(&*self.table(oid)?);
         change(&mut table);
-        self.adapt_to_old_nodes(&mut table)?;
         table.revision += 1;
         self.put(Relation::Table(table.into()));
         self.table(oid)
@@ -518,34 +503,6 @@ fn subjects(definition: &Definition) -> &[Name] {
         Definition::Policy(policy) => std::slice::from_ref(&policy.table),
         _ => &[],
     }
-}
-
-/// Names the feature of a definition that would make release 4 refuse the catalog.
-fn feature_of_release_5(definition: &Definition) -> Option<&'static str> {
-    let forces = |it: &ast::Alteration| matches!(it, ast::Alteration::ForceRowSecurity(true));
-    match definition {
-        Definition::Policy(it) if matches!(it.action, ast::PolicyAction::Create { .. }) => {
-            Some("a policy")
-        }
-        Definition::Alter { alterations, .. } if alterations.iter().any(forces) => {
-            Some("FORCE ROW LEVEL SECURITY")
-        }
-        Definition::CreateExtension { name, .. } if name == STATEMENTS => Some(STATEMENTS),
-        Definition::DefaultGrant(_) => Some("ALTER DEFAULT PRIVILEGES"),
-        Definition::Grant(it) if it.is_granted && it.option.is_named => Some("GRANT OPTION"),
-        Definition::Routine(routine)
-            if let ast::RoutineDefinition::Grant(it) = &**routine
-                && it.is_granted
-                && it.option.is_named =>
-        {
-            Some("GRANT OPTION")
-        }
-        _ => None,
-    }
-}
-
-fn has_mixed_key(catalog: &Catalog) -> bool {
-    catalog.foreign_keys().any(|(_, key)| key.mixes_padding)
 }
 
 fn is_relation(kind: ObjectKind) -> bool {

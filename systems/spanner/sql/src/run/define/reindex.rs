@@ -78,7 +78,7 @@ impl Context {
         // Release 4 has made no entries for such an index.
         let types = self.rules(&table)?.indexes.swap_remove(place).types;
         if types.iter().enumerate().any(|(key, ty)| index.term_class(key, *ty).is_some()) {
-            index.is_inverted |= self.transaction.has_release_5().await?;
+            index.is_inverted = true;
         }
         self.edit_table(oid, |it| it.indexes[place] = index)?;
         self.fill_index(oid, place).await

@@ -28,10 +28,7 @@ const MAX_BODY_BYTES: usize = 512 << 10;
 impl Context {
     pub(super) async fn define_routine(&mut self, definition: &RoutineDefinition) -> Result<()> {
         match definition {
-            RoutineDefinition::Create(new) => {
-                self.transaction.require_upgrade("functions and procedures").await?;
-                self.create_routine(new)
-            }
+            RoutineDefinition::Create(new) => self.create_routine(new),
             RoutineDefinition::SetOptions(kind, signature, options) => {
                 let object = self.own_routine(*kind, signature)?;
                 let mut routine = object.routine().expect("It is a routine.").clone();

@@ -48,7 +48,7 @@ impl SessionState {
     }
 
     /// Runs ENABLE TRIGGER or DISABLE TRIGGER.
-    pub(super) async fn set_triggers(
+    pub(super) fn set_triggers(
         &mut self,
         table: &Table,
         choice: &TriggerChoice,
@@ -64,7 +64,7 @@ impl SessionState {
         }
         for member in members {
             if let TriggerChoice::All = choice {
-                self.set_key_triggers(&member, state == 'D').await?;
+                self.set_key_triggers(&member, state == 'D')?;
             }
             self.edit_triggers(member.oid, |all| {
                 for trigger in all {
@@ -82,7 +82,7 @@ impl SessionState {
 
     /// Stops or resumes the work of foreign keys after the changes of one table, which PostgreSQL
     /// does in triggers. No existing row is checked.
-    async fn set_key_triggers(&mut self, table: &Table, is_disabled: bool) -> Result<()> {
+    fn set_key_triggers(&mut self, table: &Table, is_disabled: bool) -> Result<()> {
         let catalog = self.catalog();
         let above = catalog.ancestors(table);
         for (child, old) in catalog.foreign_keys() {
@@ -97,8 +97,6 @@ impl SessionState {
                     "only a superuser can enable or disable \"{}\"", old.name
                 )
                 .with_hint("Use TRIGGER USER in place of TRIGGER ALL."));
-            } else if is_disabled {
-                self.transaction.require_upgrade("DISABLE TRIGGER ALL").await?;
             }
             let mut new = old.clone();
             if is_child {

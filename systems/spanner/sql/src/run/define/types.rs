@@ -41,7 +41,6 @@ impl SessionState {
         for (name, constraint) in &column.constraints {
             self.add_domain_check(&mut table, name.as_deref(), constraint)?;
         }
-        self.adapt_to_old_nodes(&mut table)?;
         self.add_object(
             &name.name,
             self.new_properties(schema),
@@ -235,7 +234,6 @@ impl Context {
             }
             _ => return Err(Error::unsupported("this form of ALTER DOMAIN")),
         }
-        self.adapt_to_old_nodes(&mut table)?;
         self.set_domain(object.oid, Domain::from_table(table))?;
         if matches!(alteration, Alteration::AddConstraint(..) | Alteration::SetNotNull(_, true)) {
             for table in self.tables_with_type(object.oid) {

@@ -44,7 +44,7 @@ impl SessionState {
         Ok(view)
     }
 
-    pub(super) async fn create_view_with(
+    pub(super) fn create_view_with(
         &mut self,
         view: &Definition,
         options: &StorageParameters,
@@ -53,11 +53,11 @@ impl SessionState {
             fail!(INTERNAL, "only a view has these options")
         };
         let view = self.create_view(name, *replaces, columns, text)?;
-        self.set_view_options(view, options).await
+        self.set_view_options(view, options)
     }
 
     /// Sets the options of a view, and resets those without a value.
-    pub(super) async fn set_view_options(
+    pub(super) fn set_view_options(
         &mut self,
         mut view: Arc<View>,
         options: &StorageParameters,
@@ -83,8 +83,6 @@ impl SessionState {
             })?;
             if !columns.is_some_and(|it| it.contains(&true)) {
                 fail!(UNSUPPORTED, "WITH CHECK OPTION needs a view whose rows can be changed");
-            } else if !self.transaction.is_upgraded().await? {
-                fail!(PREREQUISITE, "CHECK OPTION cannot be used until all nodes are upgraded");
             }
         }
         self.fence_under(&view)?;

@@ -132,7 +132,7 @@ impl Context {
     }
 
     /// Lets a query compute its rows later. One that only advances sequences reads its tables now,
-    /// so that the routine may still change their definitions, as in earlier releases.
+    /// so that the routine may still change their definitions.
     async fn leave_rows(&mut self, rows: &mut Operator, plan: &NestedPlan) -> Result<()> {
         if plan.footprint.takes_locks || plan.is_row_by_row {
             return self.suspend(&plan.footprint.relations).await;
@@ -312,7 +312,7 @@ impl Context {
             Control::SetConstraints(names, defers) => {
                 self.set_constraints(names.as_deref(), *defers).await
             }
-            Control::Channel(command) => self.run_channel_command(command).await.map(drop),
+            Control::Channel(command) => self.run_channel_command(command).map(drop),
             Control::Commit | Control::Rollback | Control::Chain(_) => {
                 Err(Error::unsupported("the end of a transaction inside a routine"))
             }

@@ -3,30 +3,23 @@
 
 use std::sync::Arc;
 
-use spanner_keys::{Request, Timestamp, Write};
-use spanner_sql::{Map, Session};
+use spanner_sql::Session;
 
-use crate::client::{connect, node, replay, run, wait};
-use crate::schema::{other_node, stored_catalog};
+use crate::client::{connect, node, replay, run};
+use crate::schema::{other_node, strip_from_catalog};
 
 /// Returns a session with the procedure `old`, as release 5 has stored it. It runs any statement.
-fn upgraded_session() -> Session {
+pub fn upgraded_session() -> Session {
     let map = Arc::default();
     let database = other_node(&map, 1);
     let procedure = "create procedure old(text) language plpgsql as 'begin execute $1; end'";
     run(&mut connect(&database), procedure);
-    let mut writes = Vec::new();
-    for (key, value) in stored_catalog(&map) {
-        let Ok(text) = str::from_utf8(&value) else { continue };
-        writes.push(Write::Put(key, text.replace(r#""widths":[[0,0]],"#, "").into()));
-    }
-    let transaction = database.begin();
-    wait(map.call(Request::Commit { transaction, known: Timestamp(u64::MAX), writes })).unwrap();
+    strip_from_catalog(&map, r#""widths":[[0,0]],"#);
     connect(&other_node(&map, 2))
 }
 
 /// Runs a definition as a routine of release 5 does.
-fn define_in_routine(session: &mut Session, definition: &str) {
+pub fn define_in_routine(session: &mut Session, definition: &str) {
     let outcome = run(session, &format!("call old($old$ {definition} $old$)"));
     assert!(outcome.ends_with("CALL"), "{definition}: {outcome}");
 }
@@ -112,7 +105,7 @@ fn an_index_can_hold_the_text_of_a_time() {
 /// Runs the statements of a transcript that an earlier release has answered.
 #[test]
 fn statements_keep_their_answers() {
-    replay(&mut node(&Arc::default()), include_str!("../../released.txt"));
+    replay(&mut upgraded_session(), include_str!("../../released.txt"));
 }
 
 /// Release 4 computed each query of WITH before its reader.

@@ -1,13 +1,11 @@
 //! Inverted indexes, and the limits and stored formats of text search.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::SeqCst;
 
 use spanner_keys::{Read, Request, Response, Scan, Span, Timestamp, View};
 use spanner_sql::{CATALOG_END, Database, Limits, Map, Session, Sizes};
 
 use crate::client::{TestMap, connect, node, run, wait, with_sample};
-use crate::schema::stored_catalog;
 
 const COLUMNS: &str = "k int primary key, n int, s text, a text[], j jsonb,
     v tsvector generated always as (to_tsvector('simple', s)) stored";
@@ -254,41 +252,6 @@ fn a_search_with_too_many_entries_scans_the_table() {
         run(session, "insert into t select '{1}' from generate_series(1, 1000)");
     }
     assert_eq!(run(session, "select count(*) from t where a @> '{1}'"), "12000");
-}
-
-#[test]
-fn nothing_new_is_stored_while_a_node_runs_release_4() {
-    let map = Arc::<TestMap>::default();
-    map.has_release_4.store(true, SeqCst);
-    let session = &mut node(&map);
-    for text in [
-        "create table u (v tsvector[])",
-        "create table u (c regconfig)",
-        "create view u as select 'a'::tsquery",
-        "create function f(int) returns int immutable return $1;
-         create table u (a int); create index on u (f(a))",
-        "create domain u as tsvector",
-        "create function u(tsquery) returns int return 1",
-    ] {
-        assert!(run(session, text).ends_with("ERROR:  55000"), "{text}");
-    }
-    run(session, "create table t (a int[]); insert into t values ('{1}')");
-    let index = "create index i on t using gin (a)";
-    assert_eq!(run(session, index), "NOTICE:  00000\nCREATE INDEX");
-    assert!(stored_catalog(&map).iter().all(|(_, value)| value[0] < 5));
-
-    // After the upgrade that index still has no entries, until it is made again.
-    map.has_release_4.store(false, SeqCst);
-    let query = "select count(*) from t where a @> '{1}'";
-    for (change, step) in [
-        ("insert into t values ('{1}')".into(), "Seq Scan"),
-        (format!("drop index i; {index}"), "Inverted Index Scan"),
-    ] {
-        run(session, &change);
-        assert!(run(session, &format!("explain {query}")).contains(step));
-        assert_eq!(run(session, query), "2");
-    }
-    assert!(stored_catalog(&map).iter().any(|(_, value)| value[0] == 5));
 }
 
 #[test]
