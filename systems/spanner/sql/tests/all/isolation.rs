@@ -377,10 +377,10 @@ impl Map for RowLocks {
             }
             // The keys of advisory locks follow the catalog, before those of all tables.
             Request::Read {
-                view: View::Locked(locker, _) | View::Present(locker, _) | View::Lasting(locker, ..),
+                view: View::Locked(owner, _) | View::Present(owner, _) | View::Lasting(owner, ..),
                 reads,
                 ..
-            } if locker.is_patient()
+            } if owner.is_patient()
                 && reads.iter().any(|read| !read.span().start.starts_with(CATALOG_END)) =>
             {
                 let action = self.before_row_lock.lock().unwrap().take();
