@@ -228,9 +228,9 @@ fn an_update_of_one_key_that_has_waited_skips_a_new_row_with_that_key() {
     holder.rows("CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)");
     let replacement = "DELETE FROM t WHERE k = 1; INSERT INTO t VALUES (1, 0)";
     for (change, statement, outcome) in [
-        (replacement, "UPDATE t SET v = v + 1 WHERE k = 1", "UPDATE 0"),
-        (replacement, "SELECT FROM t WHERE k = 1 FOR UPDATE", "SELECT 0"),
-        ("UPDATE t SET v = 5", "UPDATE t SET v = v + 1 WHERE k = 1", "UPDATE 1"),
+        (replacement, "UPDATE t SET v = v + 1 WHERE k = 1", "C:UPDATE_0"),
+        (replacement, "SELECT FROM t WHERE k = 1 FOR UPDATE", "C:SELECT_0"),
+        ("UPDATE t SET v = 5", "UPDATE t SET v = v + 1 WHERE k = 1", "C:UPDATE_1"),
     ] {
         holder.rows(&format!("BEGIN; {change}"));
         waiter.query(statement).flush();
