@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use clap::Args;
-use server::{JwtKeys, Options};
+use server::{Config, DEFAULT_BCRYPT_COST, JwtKeys};
 
 /// The costs that bcrypt has. As in etcd, another number means the default.
 const BCRYPT_COSTS: RangeInclusive<u32> = 4..=31;
@@ -16,7 +16,7 @@ pub struct AuthFlags {
     #[arg(long, default_value = "simple", value_parser = auth_token)]
     auth_token: AuthToken,
     /// The cost of the hashes of new passwords, from 4 to 31. Each step doubles the time of a login
-    #[arg(long, default_value_t = Options::default().bcrypt_cost.into())]
+    #[arg(long, default_value_t = DEFAULT_BCRYPT_COST.into())]
     bcrypt_cost: u64,
 }
 
@@ -33,19 +33,13 @@ enum AuthToken {
 }
 
 impl AuthFlags {
-    /// Returns the keys for JWTs, if tokens have that format.
-    pub fn jwt(&self) -> Option<JwtKeys> {
-        match &self.auth_token {
-            AuthToken::Jwt(keys) => Some(keys.clone()),
-            _ => None,
+    /// Writes these settings into a configuration.
+    pub fn apply(&self, config: &mut Config) {
+        if let AuthToken::Jwt(keys) = &self.auth_token {
+            config.jwt = Some(keys.clone());
         }
-    }
-
-    /// Returns the options with the other settings.
-    pub fn apply(&self, mut options: Options) -> Options {
-        options.has_tokens = !matches!(self.auth_token, AuthToken::None);
-        options.bcrypt_cost = self.valid_cost().unwrap_or(options.bcrypt_cost);
-        options
+        config.has_tokens = !matches!(self.auth_token, AuthToken::None);
+        config.bcrypt_cost = self.valid_cost().unwrap_or(DEFAULT_BCRYPT_COST);
     }
 
     /// Returns a line for each setting that is accepted, as in etcd, but has no effect.
@@ -60,7 +54,7 @@ impl AuthFlags {
             _ => format!("--auth-token ignores the unknown option {name:?}"),
         });
         let cost = self.valid_cost().is_none().then(|| {
-            let (cost, usual) = (self.bcrypt_cost, Options::default().bcrypt_cost);
+            let (cost, usual) = (self.bcrypt_cost, DEFAULT_BCRYPT_COST);
             format!("--bcrypt-cost {cost} is not from 4 to 31: the cost is {usual}")
         });
         token.chain(cost).collect()
@@ -98,8 +92,9 @@ mod tests {
         let matches = AuthFlags::augment_args(Command::new("serve"));
         let matches = matches.try_get_matches_from(["serve", flag]).ok()?;
         let flags = AuthFlags::from_arg_matches(&matches).ok()?;
-        let options = flags.apply(Options::default());
-        Some((options.has_tokens, options.bcrypt_cost, flags.warnings().len()))
+        let mut config = Config::new(std::path::PathBuf::new());
+        flags.apply(&mut config);
+        Some((config.has_tokens, config.bcrypt_cost, flags.warnings().len()))
     }
 
     #[test]

@@ -53,13 +53,13 @@ faulty for good would exceed f.
   synod sim store --nodes 3 --seed 6 --draw plan.json   the same plan as a file
   synod chaos --plan plan.json --trace
   synod verify synod-history.jsonl --model revisions
-  synod chaos --upgrade-from old/synod                  replaces an earlier version node by node
+  synod chaos --upgrade-from old/synod                  replaces the last release node by node
   synod chaos --resize                                  lets nodes join and leave
   synod chaos --incidents --seed 2 --trace              breaks disks and replaces members
   synod chaos --order pbft --lie twins                  lets the first leader equivocate
 ")]
 pub struct Chaos {
-    /// Start every node with this program, such as the previous version, and replace one after the
+    /// Start every node with this program, such as the previous release, and replace one after the
     /// other by this version, without any other fault
     #[arg(long, value_name = "PROGRAM", conflicts_with = "plan")]
     upgrade_from: Option<PathBuf>,

@@ -220,7 +220,7 @@ impl Target {
             return Ok(numbers.map(|(node, cluster)| Founder { node, cluster, founders, order }));
         }
         let unused = Addresses { clients: local(0), peers: local(0) };
-        let empty = Config::founder(NodeId(0), 0, Vec::new(), self.data.clone());
+        let empty = Config::new(self.data.clone());
         let Config { me, cluster, members, .. } = self.founders.configure(unused, empty)?;
         Ok(Some(Founder { node: me, cluster, founders: members.len(), order }))
     }

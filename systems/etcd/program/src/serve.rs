@@ -18,9 +18,8 @@ use commands::service::preflight;
 use commands::service::stop::watch_for_stop;
 use commands::service::systemd::{Readiness, Systemd};
 use model::NodeId;
-use node::tls::Tls;
 use node::{Address, Url};
-use server::{Addresses, Config, JoinVia, NodeEvent, NodeKeys, Options, StoreOrder};
+use server::{Addresses, Config, JoinVia, NodeEvent, NodeKeys, StoreOrder};
 
 use crate::auth_flags::AuthFlags;
 use crate::bootstrap::Bootstrap;
@@ -94,7 +93,6 @@ pub struct Serve {
     tuning: Tuning,
     #[command(flatten)]
     tracing: TracingFlags,
-    // Its formats are those of release 4, so the flag changes nothing.
     #[command(flatten)]
     hold: HoldFlag,
     /// The directory of this node's log; created if it does not exist [default: NAME.etcd]
@@ -117,14 +115,14 @@ pub struct Serve {
 impl Serve {
     /// Runs the node until it is asked to stop. It logs the warnings about its settings first.
     pub fn run(self, mut warnings: Vec<String>) -> Result<(), Failure> {
-        let (transport, options) = self.settings(&mut warnings)?;
-        self.check_folder(&options)?;
+        let (transport, usual) = self.settings(&mut warnings)?;
+        self.check_folder(&usual)?;
         if !(self.join.is_empty() && self.rejoin.is_empty()) {
             // A join changes the members, and uses up a number.
-            options.urls.ports().try_for_each(preflight::check_port_is_free)?;
+            usual.urls.ports().try_for_each(preflight::check_port_is_free)?;
         }
         commands::service::open_files::raise();
-        let followed = server::follow_moved_segments(&self.data(), &options);
+        let followed = server::follow_moved_segments(&usual);
         followed.map_err(|error| Failure::new(error.to_string()))?;
         if !node::log::exists(&self.data()).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
@@ -135,7 +133,7 @@ impl Serve {
         let mut outputs = log_flags.open()?;
         let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
         let mut spans = self.tracing.settings()?;
-        let config = self.config(transport.load()?, Some(&via))?;
+        let config = self.config(Config { tls: transport.load()?, ..usual }, Some(&via))?;
         let (me, own) = (config.me, config.clone());
         spans
             .iter_mut()
@@ -154,7 +152,7 @@ impl Serve {
         let manager = systemd.clone();
         let reporter = thread::spawn(move || report(&events, &manager));
         let stop = watch_for_stop(with_parent)?;
-        let served = server::serve(config, options, sender, async {
+        let served = server::serve(config, sender, async {
             // An error means that the sender was dropped, which also requests a stop.
             let _ = stop.await;
             systemd.report_stopping();
@@ -181,27 +179,28 @@ impl Serve {
 
     /// Checks all flags and the files that they name. Returns what the node would do.
     pub fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
-        let (transport, options) = self.settings(warnings)?;
+        let (transport, usual) = self.settings(warnings)?;
         self.log.check(warnings)?;
-        let folders = [Some(self.data()), options.wal_folder.clone()];
+        warnings.extend(self.hold.notice());
+        let folders = [Some(self.data()), usual.wal_folder.clone()];
         for folder in folders.iter().flatten() {
             warnings.extend(preflight::check_folder(folder)?);
         }
-        self.check_folder(&options)?;
+        self.check_folder(&usual)?;
         if !self.join.is_empty() {
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
-        if options.forces_new_cluster && !server::has_data(&self.data()) {
+        if usual.forces_new_cluster && !server::has_data(&self.data()) {
             warnings
                 .push(format!("--force-new-cluster finds no data in {}", self.data().display()));
         }
         let role = self.bootstrap.describe(&self.data()).filter(|_| self.node.is_none());
-        let config = self.config(transport.given, None)?;
+        let config = self.config(Config { tls: transport.given, ..usual }, None)?;
         let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
-        config.check(&options).map_err(|error| Failure::new(error.to_string()))?;
-        server::check_data(&config, &options).map_err(|error| Failure::new(error.to_string()))?;
-        warnings.extend(options.urls.ports().filter_map(preflight::port_warning));
+        config.check().map_err(|error| Failure::new(error.to_string()))?;
+        server::check_data(&config).map_err(|error| Failure::new(error.to_string()))?;
+        warnings.extend(config.urls.ports().filter_map(preflight::port_warning));
         let (number, data) = (config.members.len(), config.data.display());
         let name = config.as_member(config.me, own).name;
         let role = role.unwrap_or_else(|| match number {
@@ -217,20 +216,19 @@ impl Serve {
 
     /// Refuses a foreign data folder before anything reads or writes it. A node that has numbers
     /// leaves that to the server.
-    fn check_folder(&self, options: &Options) -> Result<(), Failure> {
+    fn check_folder(&self, config: &Config) -> Result<(), Failure> {
         if self.node.is_some() {
             return Ok(());
         }
         let flags = self.bootstrap.restore_flags(&self.named, &self.own());
-        let checked = server::check_folder_of_node(&self.data(), options, self.order, flags);
+        let checked = server::check_folder_of_node(config, flags);
         checked.map_err(|error| Failure::new(error.to_string()))
     }
 
     /// Checks that this build has the order, and that the order can do what the flags ask for.
     fn check_order(&self) -> Result<(), Failure> {
         self.order.check_is_built().map_err(|error| Failure::new(error.to_string()))?;
-        // The first release has accepted --rejoin with Multi-Paxos.
-        let rejoins = !self.rejoin.is_empty() && self.order != StoreOrder::MultiPaxos;
+        let rejoins = !self.rejoin.is_empty();
         let flag = (!self.join.is_empty()).then_some("--join").or(rejoins.then_some("--rejoin"));
         match flag.zip(self.order.why_fixed()) {
             Some((flag, why)) => {
@@ -240,25 +238,33 @@ impl Serve {
         }
     }
 
-    /// Returns the transport and the options, and adds the warnings about the values of flags.
-    fn settings(&self, warnings: &mut Vec<String>) -> Result<(Transport, Options), Failure> {
+    /// Returns the transport, and the configuration without a place. Adds the warnings about flags.
+    fn settings(&self, warnings: &mut Vec<String>) -> Result<(Transport, Config), Failure> {
         self.check_order()?;
         self.tracing.settings()?;
         let keys = self.byzantine.keys(self.order, self.node, warnings)?;
         let transport = self.transport(keys.as_ref())?;
         warnings.extend([self.tuning.warnings(), self.limits.warnings()].concat());
         warnings.extend([self.auth.warnings(), transport.warnings.clone()].concat());
-        let mut options = self.auth.apply(self.tuning.options()?);
-        options.urls = transport.urls.clone();
-        options.peer_access = self.peer_token.load()?;
-        if options.peer_access.allows_no_tls {
+        let mut config = self.limits.apply(Config::new(self.data()));
+        self.tuning.apply(&mut config)?;
+        self.auth.apply(&mut config);
+        config.order = self.order;
+        config.routes = self.route.iter().cloned().collect();
+        config.uses_leases = self.leader_leases;
+        config.holds_upgrade = self.hold.hold_upgrade;
+        config.listen = self.named.listen();
+        config.urls = transport.urls.clone();
+        config.peer_access = self.peer_token.load()?;
+        if config.peer_access.allows_no_tls {
             return Err(Failure::new(
                 "synod-etcd switches to TLS through the schemes of its URLs: remove `tls` from \
                  --allow-peers-without",
             ));
         }
-        (options.keys, options.lie) = (keys, self.byzantine.lie(self.node));
-        warnings.extend(options.wal_folder.as_deref().and_then(node::private::warning));
+        config.keys = keys;
+        config.lie = self.byzantine.lie(self.node);
+        warnings.extend(config.wal_folder.as_deref().and_then(node::private::warning));
         warnings.extend(self.bootstrap.warning(&self.data()));
         let data = self.data();
         if !self.join.is_empty() && server::has_data(&data) && !server::has_joined(&data) {
@@ -268,7 +274,7 @@ impl Serve {
                 data.display()
             ));
         }
-        Ok((transport, options))
+        Ok((transport, config))
     }
 
     /// Returns the folder of the log.
@@ -292,36 +298,32 @@ impl Serve {
 
     /// Returns the configuration, after joining the cluster if that was asked for. `rejoin` is
     /// `None` if the flags are only checked.
-    fn config(self, tls: Tls, rejoin: Option<&JoinVia>) -> Result<Config, Failure> {
+    fn config(self, usual: Config, rejoin: Option<&JoinVia>) -> Result<Config, Failure> {
         let (data, own) = (self.data(), self.own());
         let config = if !self.join.is_empty() {
-            let listen = self.named.listen();
             let via = JoinVia { members: named::addresses(&self.join), user: self.join_user };
-            let joined = server::join(&data, own, listen, &via, tls);
-            let joined = joined.map_err(|error| Failure::new(error.to_string()))?;
-            let name = self.named.founders.given_name();
-            Config { names: name.map(|name| (joined.me, name)).into_iter().collect(), ..joined }
+            let joined = server::join(&data, own, usual.listen.clone(), &via, usual.tls.clone());
+            let Config { me, cluster, members, has_joined, .. } =
+                joined.map_err(|error| Failure::new(error.to_string()))?;
+            let names = self.named.founders.given_name().map(|name| (me, name));
+            Config { me, cluster, members, has_joined, names: names.into_iter().collect(), ..usual }
         } else if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
-            let members = self.members.into_iter().map(|member| member.addresses).collect();
-            let config = Config { tls, ..Config::founder(NodeId(me), cluster, members, data) };
+            let addresses = self.members.iter().map(|member| member.addresses.clone());
+            let members = NodeId::first(self.members.len()).zip(addresses).collect();
+            let config = Config { me: NodeId(me), cluster, members, ..usual };
             match rejoin {
                 Some(via) => rejoin::resume(config, via)?,
                 None => config,
             }
         } else {
-            let usual = Config::founder(NodeId(0), 0, Vec::new(), data);
-            let config = Config { tls, listen: self.named.listen(), order: self.order, ..usual };
             match rejoin {
-                Some(via) => self.bootstrap.start(&self.named, own, config, via)?,
-                None => self.bootstrap.check(&self.named, own, config)?,
+                Some(via) => self.bootstrap.start(&self.named, own, usual, via)?,
+                None => self.bootstrap.check(&self.named, own, usual)?,
             }
         };
-        let routes = self.route.into_iter().collect();
-        let jwt = self.auth.jwt();
-        let (uses_leases, order) = (self.leader_leases, self.order);
         let open = |path| node::Gate::open(path).map_err(|error| commands::file::fail(path, error));
         let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
-        Ok(self.limits.apply(Config { order, jwt, routes, uses_leases, disk_gate, ..config }))
+        Ok(Config { disk_gate, ..config })
     }
 }
 

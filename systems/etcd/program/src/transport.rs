@@ -2,8 +2,8 @@
 //!
 //! The scheme of each URL decides, as in etcd. The exception is a certificate that no listener
 //! would use, because all URLs for clients, or all for peers, begin with `http://`. etcd ignores
-//! such a certificate. Earlier versions of Synod use it at every port, so ignoring it would open
-//! an upgraded node to everybody and cut it off from its peers. Every such case gets a warning.
+//! such a certificate. Here, that would open a node which has had TLS to everybody, and cut it off
+//! from its peers. Every such case gets a warning.
 //!
 //! In that case, a port accepts only TLS if it had TLS at the last start, or if `--tls` is given.
 //! So does a client port with a trusted CA, and the peer port of a new node if no founder has an

@@ -1,4 +1,4 @@
-//! The flags of `synod serve` that fill [`Options`]. Most operators leave them alone.
+//! The flags of `synod serve` that most operators leave alone.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use commands::failure::Failure;
 use node::Timing;
-use server::{Options, parse_duration};
+use server::{Config, parse_duration};
 
 /// etcd's usual timers in milliseconds. One of them applies if only the other flag is given.
 const HEARTBEAT_INTERVAL: u64 = 100;
@@ -57,33 +57,32 @@ pub struct Tuning {
 }
 
 impl Tuning {
-    /// Returns the options, or an error if the timers do not fit together.
-    pub fn options(&self) -> Result<Options, Failure> {
-        let mut options = Options::default();
+    /// Writes these settings into a configuration. Fails if the timers do not fit together.
+    pub fn apply(&self, config: &mut Config) -> Result<(), Failure> {
         if self.heartbeat_interval.or(self.election_timeout).is_some() {
             let timing = Timing::new(
                 Duration::from_millis(self.heartbeat_interval.unwrap_or(HEARTBEAT_INTERVAL)),
                 Duration::from_millis(self.election_timeout.unwrap_or(ELECTION_TIMEOUT)),
             );
-            options.timing = Some(timing.map_err(|error| Failure::new(error.to_string()))?);
+            config.timing = Some(timing.map_err(|error| Failure::new(error.to_string()))?);
         }
-        options.wal_folder = self.wal_dir.clone();
-        options.forces_new_cluster = self.force_new_cluster;
-        options.max_learners = self.max_learners;
-        options.has_gateway = self.enable_grpc_gateway;
-        options.cors_origins = self.cors.clone();
-        options.allowed_hosts = self.host_whitelist.clone();
+        config.wal_folder = self.wal_dir.clone();
+        config.forces_new_cluster = self.force_new_cluster;
+        config.max_learners = self.max_learners;
+        config.has_gateway = self.enable_grpc_gateway;
+        config.cors_origins = self.cors.clone();
+        config.allowed_hosts = self.host_whitelist.clone();
         let pings = [self.grpc_keepalive_interval, self.grpc_keepalive_timeout];
         if pings.contains(&Some(Duration::ZERO)) {
-            options.keepalive_interval = None;
+            config.keepalive_interval = None;
         } else {
             let interval = pings[0].map(|interval| interval.max(MIN_KEEPALIVE_INTERVAL));
-            options.keepalive_interval = interval.or(options.keepalive_interval);
-            options.keepalive_timeout = pings[1].unwrap_or(options.keepalive_timeout);
+            config.keepalive_interval = interval.or(config.keepalive_interval);
+            config.keepalive_timeout = pings[1].unwrap_or(config.keepalive_timeout);
         }
-        options.max_streams =
+        config.max_streams =
             self.max_concurrent_streams.filter(|streams| ![0, u32::MAX].contains(streams));
-        Ok(options)
+        Ok(())
     }
 
     /// Returns a sentence for each value that is raised to a minimum.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use etcd_client::{Client, ConnectOptions, GetOptions};
+use store::etcd::SKIPPED_REVISIONS;
 use testkit::{Running, free_ports};
 
 use crate::cluster::Cluster;
@@ -40,13 +41,17 @@ async fn log_in(cluster: &Cluster, name: &str, password: &str) -> Client {
     Client::connect([cluster.endpoint(0)], Some(options)).await.unwrap()
 }
 
-/// Returns the revision and all keys with their values.
+/// Returns the revision and all keys with their values. The revision that a restore has raised by
+/// default depends on the time of day.
 async fn content(client: &mut Client) -> String {
     let all = client.get("", Some(GetOptions::new().with_all_keys())).await.unwrap();
     let pair =
         |kv: &etcd_client::KeyValue| [kv.key_str(), kv.value_str()].map(Result::unwrap).join("=");
     let pairs = Vec::from_iter(all.kvs().iter().map(pair));
-    format!("{}: {}", all.header().unwrap().revision(), pairs.join(" "))
+    match all.header().unwrap().revision() {
+        revision if revision > SKIPPED_REVISIONS => format!("skipped: {}", pairs.join(" ")),
+        revision => format!("{revision}: {}", pairs.join(" ")),
+    }
 }
 
 /// `synod up` of format 1 wrote the sample. n2 was killed before the last write.
@@ -85,7 +90,7 @@ async fn a_directory_of_format_1_is_saved_whole_and_stays_as_it_is() {
     });
     assert_eq!(
         content(&mut cluster.client(0).await).await,
-        "1000000000011: a=2 b=2 c=1 late=1 restarted=1"
+        "skipped: a=2 b=2 c=1 late=1 restarted=1"
     );
 }
 
@@ -173,7 +178,7 @@ async fn the_folder_of_etcd_is_refused_with_a_command_that_works() {
         fs::rename(folder.join("etcd/synod"), data).unwrap();
     });
     let mut root = log_in(&cluster, "root", "secret").await;
-    assert_eq!(content(&mut root).await, "1000000000010: a=2 b=2 c=1 leased=x");
+    assert_eq!(content(&mut root).await, "skipped: a=2 b=2 c=1 leased=x");
 }
 
 #[test]
@@ -248,7 +253,7 @@ async fn serve_named(folder: &Path, port: u16, flags: &str) -> String {
 #[tokio::test]
 async fn a_node_with_the_flags_of_etcd_moves_its_data_and_then_its_segments() {
     let (folder, port) = (tempfile::tempdir().unwrap(), free_ports(1));
-    let (folder, expected) = (folder.path(), "1000000000010: a=2 b=2 c=1 leased=x");
+    let (folder, expected) = (folder.path(), "skipped: a=2 b=2 c=1 leased=x");
     let [clients, peers] = [port, port + 1].map(|port| format!("http://127.0.0.1:{port}"));
     let flags = format!(
         "--name=a --listen-client-urls={clients} --advertise-client-urls={clients} \
@@ -273,7 +278,8 @@ async fn a_node_with_the_flags_of_etcd_moves_its_data_and_then_its_segments() {
 async fn a_backup_is_restored_for_zab() {
     let restored = |order: &str| {
         Cluster::prepared(3, order, |data| {
-            let line = format!("synod restore \"$BACKUP\" --order {order} --data data");
+            let flags = format!("--order {order} --data data --bump-revision 9");
+            let line = format!("synod restore \"$BACKUP\" {flags}");
             assert_eq!(run(data.parent().unwrap(), &line).0, 0);
         })
     };

@@ -2,22 +2,32 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::etcd::Limits;
 use model::{NodeId, NodeSet};
+use node::peers::Access;
 use node::tls::{Credentials, Tls};
-use node::{Address, Gate, Timing};
+use node::{Address, ELECTION_TIMEOUT, Gate, Timing};
 use replica::Member;
 
 use crate::error::Error;
+use crate::keys::NodeKeys;
 use crate::maps::map_of;
-use crate::options::{LIES, Options};
 use crate::order::StoreOrder;
 use crate::retention::Retention;
 use crate::tokens::{AUTH_TOKEN_TTL, JwtKeys};
+use crate::urls::Urls;
+
+/// The names of the ways in which a node can lie, for [`Config::lie`].
+pub const LIES: [&str; 8] =
+    ["twins", "replay", "view-change", "forge", "censor", "false-state", "clock", "all"];
+
+/// The usual cost of the hashes of passwords, as in etcd.
+pub const DEFAULT_BCRYPT_COST: u32 = 10;
 
 /// The usual quota in bytes, as in etcd: 2 GiB.
 pub const DEFAULT_QUOTA: u64 = 2 << 30;
@@ -81,6 +91,42 @@ pub struct Config {
     /// Whether this node serves linearizable reads without asking the others when it leads; see
     /// `protocols/order/src/raft/leases.rs`.
     pub uses_leases: bool,
+    /// The URLs of this node with their schemes, if the addresses are not enough.
+    pub urls: Urls,
+    /// The folder of the log's segments, if it is not the data folder.
+    pub wal_folder: Option<PathBuf>,
+    /// Whether this node becomes the only member of its cluster, and keeps its data.
+    pub forces_new_cluster: bool,
+    /// The token that this node proves to its peers, and demands of them.
+    pub peer_access: Access,
+    /// The number of members that may be learners, if it is limited. It applies only when this
+    /// node adds a learner.
+    pub max_learners: Option<usize>,
+    /// The cost of the hashes of new passwords, from 4 to 31.
+    pub bcrypt_cost: u32,
+    /// Whether users can log in for a token. Otherwise only certificates name users.
+    pub has_tokens: bool,
+    /// Whether the clients' port also serves the API as JSON.
+    pub has_gateway: bool,
+    /// The origins of pages that may call this node from a browser. `*` allows all.
+    pub cors_origins: Vec<String>,
+    /// The host names under which clients without TLS may call this node. `*` allows all.
+    pub allowed_hosts: Vec<String>,
+    /// The interval at which this node pings a client, or `None` for no pings.
+    pub keepalive_interval: Option<Duration>,
+    /// The time that a client has to respond to a ping.
+    pub keepalive_timeout: Duration,
+    /// The number of streams that one connection may open, if it is less than the node's limit.
+    pub max_streams: Option<u32>,
+    /// The timers of the order protocol, if they are not its usual ones.
+    pub timing: Option<Timing>,
+    /// The keys of this node, which a Byzantine order needs. Their
+    /// [credentials](NodeKeys::credentials) must be those for peers in `tls`.
+    pub keys: Option<NodeKeys>,
+    /// The way in which this node lies to its peers, to test a Byzantine order: one of [`LIES`].
+    pub lie: Option<String>,
+    /// Whether this node keeps the version of its cluster from rising.
+    pub holds_upgrade: bool,
     /// The faults that a test injects into this node.
     pub disk_gate: Option<Arc<Gate>>,
 }
@@ -108,6 +154,11 @@ pub struct Listen {
 }
 
 impl Config {
+    /// Returns the usual configuration of a node that has no place in a cluster yet.
+    pub fn new(data: PathBuf) -> Config {
+        Config::founder(NodeId(0), 0, Vec::new(), data)
+    }
+
     /// Returns the usual configuration of a node that founds a cluster with these members, `n0` and
     /// so on.
     pub fn founder(me: NodeId, cluster: u64, members: Vec<Addresses>, data: PathBuf) -> Config {
@@ -133,6 +184,24 @@ impl Config {
             data,
             tls: Tls::default(),
             uses_leases: false,
+            urls: Urls::default(),
+            wal_folder: None,
+            forces_new_cluster: false,
+            peer_access: Access::default(),
+            max_learners: None,
+            bcrypt_cost: DEFAULT_BCRYPT_COST,
+            has_tokens: true,
+            has_gateway: true,
+            cors_origins: vec!["*".into()],
+            allowed_hosts: vec!["*".into()],
+            // The connection of a client that has disappeared is closed within a minute and a half.
+            keepalive_interval: Some(Duration::from_secs(60)),
+            keepalive_timeout: Duration::from_secs(30),
+            max_streams: None,
+            timing: None,
+            keys: None,
+            lie: None,
+            holds_upgrade: false,
             disk_gate: None,
         }
     }
@@ -141,11 +210,11 @@ impl Config {
     ///
     /// # Errors
     /// Fails with the reason for which a node would not start.
-    pub fn check(&self, options: &Options) -> Result<(), Error> {
+    pub fn check(&self) -> Result<(), Error> {
         self.own_addresses()?;
         let order = self.order;
         order.check_nodes(self.members.len())?;
-        self.check_keys(options)?;
+        self.check_keys()?;
         if let Some(why) = order.why_fixed().filter(|_| self.has_joined) {
             return Err(Error::Config(format!("this node cannot join a cluster, because {why}")));
         }
@@ -156,9 +225,7 @@ impl Config {
         }
         let why = if order != StoreOrder::Raft && self.uses_leases {
             "leader leases need the order raft"
-        } else if self.uses_leases
-            && options.election_timeout().start > Timing::MIN_ELECTION_TIMEOUT
-        {
+        } else if self.uses_leases && self.election_timeout().start > Timing::MIN_ELECTION_TIMEOUT {
             "--leader-leases needs an --election-timeout of at most 175 ms, because a member with \
              a shorter one could elect another leader during a lease: remove one of the two"
         } else {
@@ -168,11 +235,11 @@ impl Config {
     }
 
     /// Checks that this node has its own keys if its order needs any, and none otherwise.
-    fn check_keys(&self, options: &Options) -> Result<(), Error> {
+    fn check_keys(&self) -> Result<(), Error> {
         let (order, me, nodes) = (self.order, self.me, self.members.len());
         let pins = self.tls.peers.as_deref().and_then(Credentials::pins);
         let needless = |flag| format!("{flag} needs --order pbft or hotstuff, not {order}");
-        let why = match (&options.keys, &options.lie) {
+        let why = match (&self.keys, &self.lie) {
             (Some(_), _) if !order.is_byzantine() => needless("--keys"),
             (_, Some(_)) if !order.is_byzantine() => needless("--lie"),
             (None, _) if order.is_byzantine() => format!(
@@ -252,18 +319,31 @@ impl Config {
     }
 
     /// Returns the settings that the nodes of all systems have. They lack the ports, which
-    /// [`Options::urls`] can change.
-    pub(crate) fn of_node(&self, options: &Options) -> node::Config {
+    /// [`Config::urls`] can change.
+    pub(crate) fn of_node(&self) -> node::Config {
         let engine = self.order.into();
         let (data, no_port) = (self.data.clone(), SocketAddr::from(([0; 4], 0)));
         let mut node = node::Config::new(self.me, self.cluster, engine, data, no_port);
         node.listen.clear();
         node.tls.clone_from(&self.tls.peers);
-        node.peer_access.clone_from(&options.peer_access);
+        node.peer_access.clone_from(&self.peer_access);
         node.routes.clone_from(&self.routes);
         node.checkpoint_bytes = self.checkpoint_bytes;
+        node.timing = self.timing;
+        node.holds_upgrade = self.holds_upgrade;
         node.gate.clone_from(&self.disk_gate);
         node
+    }
+
+    /// Returns the range from which election timeouts are drawn.
+    pub fn election_timeout(&self) -> Range<Duration> {
+        self.timing.map_or(ELECTION_TIMEOUT, |timing| timing.election_timeout())
+    }
+
+    /// Returns the time after which a request fails without a response. As in etcd, it is 5 s for
+    /// queues and disks, and two election timeouts. It is at least 7 s, etcd's usual value.
+    pub fn request_timeout(&self) -> Duration {
+        node::request_timeout(&self.election_timeout())
     }
 
     /// Returns the node with this id in etcd's API.

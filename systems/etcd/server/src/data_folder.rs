@@ -5,44 +5,45 @@ use std::path::Path;
 use node::log::{Identity, LogError, quoted};
 
 use crate::config::Config;
+use crate::earlier_formats::log_1;
 use crate::error::Error;
-use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::place::Place;
-use crate::{folder_keys, format_1, log};
+use crate::{folder_keys, log};
 
 /// Checks that a node can start in its folders. Changes nothing.
 ///
 /// # Errors
 /// Fails if a folder belongs to etcd, to a later version or to `synod up`, if the segments of
-/// the log are not where the options say, or if the log was written with other keys.
-pub fn check_data(config: &Config, options: &Options) -> Result<(), Error> {
-    options.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
-    let checked = check_data_folder(config, options);
-    let wal = wal_folder(config, options);
+/// the log are not where the configuration says, or if the log was written with other keys.
+pub fn check_data(config: &Config) -> Result<(), Error> {
+    config.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
+    let checked = check_data_folder(config);
+    let wal = wal_folder(config);
     checked.and_then(|()| log::check_wal_folder(&config.data, wal)).map_err(Error::Log)
 }
 
 /// Checks the folders as [`check_data`] does, and converts a log of an earlier format.
-pub fn prepare(config: &Config, options: &Options) -> Result<(), LogError> {
+pub fn prepare(config: &Config) -> Result<(), LogError> {
     let engine = config.order.into();
     let identity = Identity { cluster: config.cluster, node: config.me.0, engine };
-    check_data_folder(config, options)?;
-    log::use_wal_folder(&config.data, wal_folder(config, options), identity)?;
-    format_1::convert(&config.data, identity, config.founders())
+    check_data_folder(config)?;
+    log::use_wal_folder(&config.data, wal_folder(config), identity)?;
+    log_1::convert(&config.data, identity, config.founders())
 }
 
-fn wal_folder<'a>(config: &'a Config, options: &'a Options) -> &'a Path {
-    options.wal_folder.as_deref().unwrap_or(&config.data)
+fn wal_folder(config: &Config) -> &Path {
+    config.wal_folder.as_deref().unwrap_or(&config.data)
 }
 
-/// Finds the log of a node whose segments were moved to `options.wal_folder` while it was down.
+/// Finds the log of a node whose segments were moved to `config.wal_folder` while it was down.
 /// Without them, its data folder looks like that of a node that has lost its log.
 ///
 /// # Errors
 /// Fails if a folder is in use or cannot be written.
-pub fn follow_moved_segments(data: &Path, options: &Options) -> Result<(), Error> {
-    let Some(wal) = options.wal_folder.as_deref() else { return Ok(()) };
+pub fn follow_moved_segments(config: &Config) -> Result<(), Error> {
+    let data = &config.data;
+    let Some(wal) = config.wal_folder.as_deref() else { return Ok(()) };
     let Some(owner) = log::store_owner(wal).filter(|_| !node::log::exists(data).unwrap_or(false))
     else {
         return Ok(());
@@ -52,10 +53,10 @@ pub fn follow_moved_segments(data: &Path, options: &Options) -> Result<(), Error
     if is_own { log::use_wal_folder(data, wal, owner).map_err(Error::Log) } else { Ok(()) }
 }
 
-fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError> {
+fn check_data_folder(config: &Config) -> Result<(), LogError> {
     let (node, cluster, nodes) = (config.me.0, config.cluster, config.members.len());
     let flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
-    check_folder_of_node(&config.data, options, config.order, flags)
+    check_folder_of_node(config, flags)
 }
 
 /// Refuses a foreign data folder, with the command that restores a backup for this very node.
@@ -64,20 +65,16 @@ fn check_data_folder(config: &Config, options: &Options) -> Result<(), LogError>
 /// # Errors
 /// Fails if the folder belongs to etcd, to a later version or to `synod up`, or if it is unused
 /// although the folder of the segments has some.
-pub fn check_folder_of_node(
-    data: &Path,
-    options: &Options,
-    order: StoreOrder,
-    mut flags: String,
-) -> Result<(), LogError> {
+pub fn check_folder_of_node(config: &Config, mut flags: String) -> Result<(), LogError> {
+    let (data, order) = (&config.data, config.order);
     if order != StoreOrder::default() {
         flags += &format!(" --order {order}");
     }
-    if let Some(wal) = &options.wal_folder {
+    if let Some(wal) = &config.wal_folder {
         flags += &format!(" --wal-dir {}", quoted(&wal.join("synod-wal")));
     }
     log::check_folder_with(data, &flags)?;
     log::check_is_one_node(data, &flags)?;
-    let Some(wal) = &options.wal_folder else { return Ok(()) };
+    let Some(wal) = &config.wal_folder else { return Ok(()) };
     node::log::check_segments_have_data(data, wal)
 }

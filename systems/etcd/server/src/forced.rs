@@ -14,11 +14,10 @@ use store::etcd::{self, Etcd};
 use crate::config::Config;
 use crate::error::Error;
 use crate::event::NodeEvent;
-use crate::options::Options;
 use crate::recovery::recover;
 use crate::roster;
 
-/// Makes this node the only member, if its options ask for that. `order` must be new.
+/// Makes this node the only member, if its configuration asks for that. `order` must be new.
 ///
 /// # Errors
 /// Fails if the node lacks the data for it, or if the disk fails.
@@ -26,10 +25,9 @@ pub fn prepare<O: Order<Command = Command<etcd::Command>>>(
     order: O,
     leader: &SoleLeader<O>,
     config: &Config,
-    options: &Options,
     events: &Sender<NodeEvent>,
 ) -> Result<(), Error> {
-    if !options.forces_new_cluster {
+    if !config.forces_new_cluster {
         return Ok(LastUse::note_usual_start(&config.data)?);
     }
     if let Some(why) = config.order.why_fixed() {
@@ -37,7 +35,7 @@ pub fn prepare<O: Order<Command = Command<etcd::Command>>>(
     }
     // The flags may already list this node alone.
     let (mut replica, log) =
-        recover::<Etcd, O>(order, |new| new, None, config, options, events).map_err(Error::Log)?;
+        recover::<Etcd, O>(order, |new| new, None, config, events).map_err(Error::Log)?;
     let mut founders = Vec::new();
     if !config.has_joined {
         founders.extend(config.members.iter().map(|(node, it)| config.as_member(*node, it)));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use model::{Named, NodeId};
-use node::ELECTION_TIMEOUT;
+use node::{ELECTION_TIMEOUT, Timing};
 use protocols_bft::{Lie, Setup};
 use protocols_viewstamped::Viewstamped;
 use replica::Machine;
@@ -13,7 +13,6 @@ use store::etcd::Etcd;
 
 use crate::config::Config;
 use crate::error::Error;
-use crate::options::Options;
 
 /// The usual time between two heartbeats, as with Raft.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
@@ -22,9 +21,9 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
 const BYZANTINE_TIMERS: (Duration, u32) = (Duration::from_millis(100), 6);
 
 /// Returns Viewstamped Replication for one of a number of nodes.
-pub fn viewstamped(me: NodeId, nodes: usize, options: &Options) -> Viewstamped<Ordered> {
-    let interval = options.timing.map_or(HEARTBEAT_INTERVAL, |it| it.heartbeat_interval());
-    let timeout = options.timing.map_or(ELECTION_TIMEOUT, |it| it.election_timeout());
+pub fn viewstamped(me: NodeId, nodes: usize, timing: Option<Timing>) -> Viewstamped<Ordered> {
+    let interval = timing.map_or(HEARTBEAT_INTERVAL, |it| it.heartbeat_interval());
+    let timeout = timing.map_or(ELECTION_TIMEOUT, |it| it.election_timeout());
     let weight = |command: &Ordered| Etcd::weight(&command.body);
     Viewstamped::new(protocols_viewstamped::Setup::served(me, nodes, weight, interval, timeout))
 }
@@ -33,11 +32,11 @@ pub fn viewstamped(me: NodeId, nodes: usize, options: &Options) -> Viewstamped<O
 ///
 /// # Errors
 /// Fails if the keys are invalid.
-pub fn byzantine(config: &Config, options: &Options) -> Result<Setup<Ordered>, Error> {
-    let keys = options.keys.as_ref().expect("The check of the configuration demands keys.");
+pub fn byzantine(config: &Config) -> Result<Setup<Ordered>, Error> {
+    let keys = config.keys.as_ref().expect("The check of the configuration demands keys.");
     let mut setup = store::byzantine::setup(keys.for_engine(config.cluster)?);
-    (setup.tick, setup.patience) = byzantine_timers(options);
-    if let Some(lie) = &options.lie {
+    (setup.tick, setup.patience) = byzantine_timers(config);
+    if let Some(lie) = &config.lie {
         setup.lie = Lie::ALL.iter().copied().find(|known| known.to_string() == *lie);
         tracing::warn!(event = "lying", "this node LIES to its peers, because of --lie {lie}");
     }
@@ -45,8 +44,8 @@ pub fn byzantine(config: &Config, options: &Options) -> Result<Setup<Ordered>, E
 }
 
 /// Returns the tick of a Byzantine protocol, and the number of ticks for which it waits.
-pub fn byzantine_timers(options: &Options) -> (Duration, u32) {
-    options.timing.map_or(BYZANTINE_TIMERS, |timing| {
+pub fn byzantine_timers(config: &Config) -> (Duration, u32) {
+    config.timing.map_or(BYZANTINE_TIMERS, |timing| {
         let (tick, timeout) = (timing.heartbeat_interval(), timing.election_timeout().start);
         // The timeout is at most 50 s, and the tick at least 1 ms.
         (tick, timeout.as_millis().div_ceil(tick.as_millis()) as u32)
@@ -64,6 +63,6 @@ mod tests {
 
     #[test]
     fn the_options_name_every_lie() {
-        assert!(Lie::ALL.iter().map(ToString::to_string).eq(crate::options::LIES));
+        assert!(Lie::ALL.iter().map(ToString::to_string).eq(crate::config::LIES));
     }
 }

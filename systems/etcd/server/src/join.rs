@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Instant;
 
-use model::{Moment, NodeId};
+use model::Moment;
 use node::Address;
 use node::tls::Tls;
 use replica::joiner::{self, Answer, Folder, Intent, Joiner, Question, Settings, Step};
@@ -154,7 +154,7 @@ pub fn join(
     log::check_folder(data).map_err(Error::Log)?;
     let applicant = Applicant::at(data, &own, &listen, via, &tls);
     let place = applicant.find_place(Intent::Join(contacts(via)))?;
-    let usual = Config::founder(NodeId(0), 0, Vec::new(), data.to_owned());
+    let usual = Config::new(data.to_owned());
     Ok(place.configure(None, own, Config { listen, tls, ..usual }))
 }
 

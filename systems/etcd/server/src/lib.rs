@@ -13,13 +13,12 @@ pub mod clients;
 mod config;
 mod data_folder;
 mod duration;
+mod earlier_formats;
 mod error;
 mod event;
 mod event_loop;
 mod folder_keys;
 mod forced;
-mod format_1;
-mod founders_in_log;
 #[cfg(feature = "all-engines")]
 mod further_orders;
 #[cfg(feature = "fuzzing")]
@@ -30,7 +29,6 @@ pub mod log;
 mod maps;
 mod member_calls;
 mod open_port;
-mod options;
 mod order;
 mod place;
 mod place_error;
@@ -52,19 +50,20 @@ pub use backup::{
     fetch_backup, write_backup,
 };
 pub use channel::open_channel;
-pub use config::{Addresses, Config, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, Listen};
+pub use config::{
+    Addresses, Config, DEFAULT_BCRYPT_COST, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, LIES, Listen,
+};
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use duration::parse_duration;
+pub use earlier_formats::founders_in_log::place_in_log;
 pub use error::Error;
 pub use event::NodeEvent;
 pub use event_loop::{knows_members, saved_peer_address, saved_urls};
-pub use founders_in_log::place_in_log;
 pub use join::{
     Applicant, claim_place, cluster_of_sole_founder, join, join_again, member_elsewhere,
 };
 pub use keys::{NodeKeys, Scheme, create_keys};
 pub use member_calls::JoinVia;
-pub use options::{LIES, Options};
 pub use order::StoreOrder;
 pub use place::{Place, has_data, has_joined};
 pub use place_error::{ClaimError, PlaceError};

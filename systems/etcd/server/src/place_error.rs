@@ -150,10 +150,7 @@ impl fmt::Display for ClaimError {
             ClaimError::NoQuorum(reasons) => {
                 f.write_str("cannot join the cluster: neither its leader nor a majority answers")?;
                 reasons.iter().try_for_each(|reason| write!(f, "; {reason}"))?;
-                f.write_str(
-                    ". Check that the members run, and the URLs and certificates for peers. \
-                     Members of an earlier version of Synod accept a new one only with --join",
-                )
+                f.write_str(". Check that the members run, and the URLs and certificates for peers")
             }
             ClaimError::Folder(error) => error.fmt(f),
         }

@@ -28,9 +28,9 @@ impl Ports {
     ///
     /// # Errors
     /// Fails if the URLs contradict each other, or if a port is in use or cannot be opened.
-    pub fn open(config: &Config, urls: &Urls) -> Result<Ports, Error> {
+    pub fn open(config: &Config) -> Result<Ports, Error> {
         let (own, tls) = (config.own_addresses()?, &config.tls);
-        let urls = or_configured(urls, config)?;
+        let urls = or_configured(&config.urls, config)?;
         let listeners = urls.listeners(tls.clients.is_some(), tls.peers.is_some())?;
         let addresses = |is_wanted: fn(Purpose) -> bool| {
             let wanted = listeners.iter().filter(move |listener| is_wanted(listener.purpose));

@@ -9,7 +9,6 @@ use replica::{Command, Machine, Replica, Setup, seat};
 use crate::config::Config;
 use crate::event::NodeEvent;
 use crate::log;
-use crate::options::Options;
 use crate::replay::apply;
 
 /// Opens the log, and returns it with the replica that it recovers. `order` must be new, and its
@@ -23,7 +22,6 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     adapt: fn(Replica<O, M>) -> Replica<O, M>,
     setup: Option<&Setup>,
     config: &Config,
-    options: &Options,
     events: &Sender<NodeEvent>,
 ) -> Result<(Replica<O, M>, Log), LogError> {
     log::check_folder(&config.data)?;
@@ -32,5 +30,5 @@ pub fn recover<M: Machine, O: Order<Command = Command<M::Command>>>(
     let check = |replica: &Replica<O, M>| setup.map_or(Ok(()), |it| it.check_founders(replica));
     let records = |replica: &Replica<O, M>| replica.checkpoint().records();
     let report = |event: node::Event| _ = events.send(event.into()); // The receiver may be gone.
-    node::recover_checked(&config.of_node(options), new, apply, check, records, report)
+    node::recover_checked(&config.of_node(), new, apply, check, records, report)
 }

@@ -228,7 +228,7 @@ fn prepare_further(
 
     let (me, all) = (NodeId(owner.node), NodeSet::first(nodes));
     if !order.is_byzantine() {
-        let order = further_orders::viewstamped(me, nodes, &crate::options::Options::default());
+        let order = further_orders::viewstamped(me, nodes, None);
         let base = viewstamped::Base::of_backup(BEGIN);
         return prepare(state, folders, owner, all, order, viewstamped::Record::Base(base), &base);
     }

@@ -37,7 +37,6 @@ use crate::forced;
 #[cfg(feature = "all-engines")]
 use crate::further_orders::{byzantine, viewstamped};
 use crate::open_port::OpenPortWarning;
-use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::ports::Ports;
 use crate::recovery::recover;
@@ -58,11 +57,10 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 /// fails.
 pub fn serve(
     config: Config,
-    options: Options,
     events: Sender<NodeEvent>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
-    serve_until(config, options, events, pin!(stop))
+    serve_until(config, events, pin!(stop))
 }
 
 /// Runs a node. This function must not be generic: the event loop and the connections would then be
@@ -70,80 +68,73 @@ pub fn serve(
 #[inline(never)]
 fn serve_until(
     config: Config,
-    options: Options,
     events: Sender<NodeEvent>,
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
-    config.check(&options)?;
-    options.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
-    if !options.forces_new_cluster {
+    config.check()?;
+    config.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
+    if !config.forces_new_cluster {
         copies::check_is_no_copy(&config)?;
     }
-    data_folder::prepare(&config, &options).map_err(Error::Log)?;
+    data_folder::prepare(&config).map_err(Error::Log)?;
     let order = config.order;
     match order {
-        StoreOrder::Zab => {
-            forced::prepare(zab(&config, &options), &SoleLeader::ZAB, &config, &options, &events)?
-        }
-        _ => {
-            forced::prepare(raft(&config, &options), &SoleLeader::RAFT, &config, &options, &events)?
-        }
+        StoreOrder::Zab => forced::prepare(zab(&config), &SoleLeader::ZAB, &config, &events)?,
+        _ => forced::prepare(raft(&config), &SoleLeader::RAFT, &config, &events)?,
     }
     match order {
-        StoreOrder::Raft => run(raft(&config, &options), trusting, config, options, events, stop),
-        StoreOrder::Zab => run(zab(&config, &options), trusting, config, options, events, stop),
-        StoreOrder::MultiPaxos => {
-            run(multi_paxos(&config, &options), trusting, config, options, events, stop)
-        }
+        StoreOrder::Raft => run(raft(&config), trusting, config, events, stop),
+        StoreOrder::Zab => run(zab(&config), trusting, config, events, stop),
+        StoreOrder::MultiPaxos => run(multi_paxos(&config), trusting, config, events, stop),
         #[cfg(feature = "all-engines")]
         StoreOrder::Viewstamped => {
-            let order = viewstamped(config.me, config.members.len(), &options);
-            run(order, trusting, config, options, events, stop)
+            let order = viewstamped(config.me, config.members.len(), config.timing);
+            run(order, trusting, config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::Pbft => {
-            let order = Pbft::new(byzantine(&config, &options)?);
-            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+            let order = Pbft::new(byzantine(&config)?);
+            run(order, distrusting::<_, UniformEtcd>, config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::HotStuff => {
-            let order = HotStuff::new(byzantine(&config, &options)?);
-            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+            let order = HotStuff::new(byzantine(&config)?);
+            run(order, distrusting::<_, UniformEtcd>, config, events, stop)
         }
         #[cfg(not(feature = "all-engines"))]
         _ => order.check_is_built(),
     }
 }
 
-fn raft(config: &Config, options: &Options) -> Raft<Ordered> {
+fn raft(config: &Config) -> Raft<Ordered> {
     let mut setup = Setup {
         weight_of: weight,
         has_pre_vote: true,
         leases: if config.uses_leases { Leases::Used } else { Leases::Respected },
         saves_commit: true,
-        election_timeout: options.election_timeout(),
+        election_timeout: config.election_timeout(),
         members: config.founders(),
         ..Setup::new(seat(config.me), config.members.len())
     };
-    if let Some(timing) = options.timing {
+    if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
     }
     Raft::new(setup)
 }
 
-fn zab(config: &Config, options: &Options) -> Zab<Ordered> {
+fn zab(config: &Config) -> Zab<Ordered> {
     let (me, founders) = (seat(config.me), config.founders());
-    let mut setup = zab::Setup::served(me, founders, weight, options.election_timeout());
-    if let Some(timing) = options.timing {
+    let mut setup = zab::Setup::served(me, founders, weight, config.election_timeout());
+    if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
     }
     Zab::new(setup)
 }
 
-fn multi_paxos(config: &Config, options: &Options) -> MultiPaxos<Ordered> {
+fn multi_paxos(config: &Config) -> MultiPaxos<Ordered> {
     let usual = multi_paxos::Setup::new(config.me, config.members.len());
     let mut setup = multi_paxos::Setup { weight_of: weight, ..usual };
-    if let Some(timing) = options.timing {
+    if let Some(timing) = config.timing {
         setup.heartbeat_interval = timing.heartbeat_interval();
         setup.scout_timeout = timing.election_timeout();
     }
@@ -164,7 +155,6 @@ fn run<O, M>(
     order: O,
     adapt: fn(Replica<O, M>) -> Replica<O, M>,
     config: Config,
-    options: Options,
     events: Sender<NodeEvent>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error>
@@ -173,25 +163,24 @@ where
     M: Machine<Command = etcd::Command, Query = etcd::Query, Reply = etcd::Reply, Part: Send>,
     M: Borrow<Etcd> + Send,
 {
-    let mut ports = Ports::open(&config, &options.urls)?;
-    let mut shared = config.of_node(&options);
-    shared.timing = options.timing;
-    let open_port = OpenPortWarning::new(&config.tls, &options.peer_access, &ports.peers);
+    let mut ports = Ports::open(&config)?;
+    let shared = config.of_node();
+    let open_port = OpenPortWarning::new(&config.tls, &config.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
-    let (queue, mut setup) = (network.queue.clone(), setup(&config, &options.urls)?);
+    let (queue, mut setup) = (network.queue.clone(), setup(&config)?);
     if config.order.is_byzantine() {
         setup.founders.iter_mut().chain([&mut setup.own]).for_each(announce_uniform);
     }
     queue.leave_sampling_to_front();
-    let (replica, log) = recover::<M, O>(order, adapt, Some(&setup), &config, &options, &events)
-        .map_err(Error::Log)?;
-    options.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
+    let (replica, log) =
+        recover::<M, O>(order, adapt, Some(&setup), &config, &events).map_err(Error::Log)?;
+    config.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
     // The receiver may be gone; ignore the error.
     let _ = events
         .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
 
     let status = Arc::new(Status::default());
-    let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
+    let (runtime, start) = (start_runtime()?, start_time(&config, &log));
     let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
     let watches = Arc::new(start_watches(&config, status.clone())?);
@@ -202,8 +191,7 @@ where
     let event_loop =
         EventLoop::new(network, host, log, checkpoints, status.node.clone(), observer, start)?;
     let mut thread = LoopThread::start(move || event_loop.run())?;
-    let service =
-        EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
+    let service = EtcdService::new(queue.clone(), status, watches, states, config);
     let served = runtime.block_on(async {
         tokio::select! {
             _ = stop => Ok(()),
@@ -263,10 +251,10 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
 /// The node respects the last leader's lease from this time, too. That is safe, because an earlier
 /// process made all its promises before this one got the lock. No lease relies on the part of a
 /// long timeout that exceeds the usual one, so a node that starts skips it, as etcd does.
-fn start_time(order: StoreOrder, options: &Options, log: &Log) -> Instant {
+fn start_time(config: &Config, log: &Log) -> Instant {
     let (now, promised) = (Instant::now(), Timing::MIN_ELECTION_TIMEOUT);
-    let skipped = options.election_timeout().start - promised;
-    match order {
+    let skipped = config.election_timeout().start - promised;
+    match config.order {
         StoreOrder::Raft | StoreOrder::Zab => now - (now - log.locked_at()).min(promised) - skipped,
         _ => now,
     }

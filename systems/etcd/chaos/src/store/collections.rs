@@ -59,21 +59,17 @@ struct Shared {
 }
 
 impl Collections {
-    /// Starts the clients. They use idempotency keys only if `repeats`.
+    /// Starts the clients.
     ///
     /// # Errors
     /// The system has no threads left.
-    pub(super) fn start(
-        nodes: &[SocketAddr],
-        config: &WorkloadConfig,
-        repeats: bool,
-    ) -> io::Result<Collections> {
+    pub(super) fn start(nodes: &[SocketAddr], config: &WorkloadConfig) -> io::Result<Collections> {
         let (runtime, shared) = (runtime()?, Arc::<Shared>::default());
         let start = |process| {
             let _context = runtime.enter();
             let nodes = nodes.iter().map(|node| Client::new(*node, config.timeout)).collect();
             let random = Random::child(config.seed, &format!("collections {process}"));
-            runtime.spawn(Worker { process, nodes, random, repeats, shared: shared.clone() }.run())
+            runtime.spawn(Worker { process, nodes, random, shared: shared.clone() }.run())
         };
         let clients = (0..=LIST_CLIENTS).map(start).collect();
         Ok(Collections { runtime, shared, clients })
@@ -111,7 +107,6 @@ struct Worker {
     process: u64,
     nodes: Vec<Client>,
     random: Random,
-    repeats: bool,
     shared: Arc<Shared>,
 }
 
@@ -172,8 +167,8 @@ impl Worker {
 
     /// Sends a transaction to one node after the other until one responds.
     async fn send(&mut self, requests: Vec<Request>) -> Option<Vec<ResponseOp>> {
-        let key = self.repeats.then(|| self.random.bits());
-        for _ in 0..if self.repeats { self.nodes.len() } else { 1 } {
+        let key = Some(self.random.bits());
+        for _ in 0..self.nodes.len() {
             self.nodes.rotate_left(1);
             match self.nodes[0].transact(requests.clone(), key).await {
                 Ok(responses) => return Some(responses),

@@ -15,7 +15,7 @@ pub struct Config {
     pub workload: WorkloadConfig,
     /// The program whose command `serve` is a node.
     pub program: PathBuf,
-    /// The program that every node runs until its first restart, such as an earlier version.
+    /// The program that every node runs until its first restart, such as the previous release.
     pub first_program: PathBuf,
     /// The course of the run.
     pub scenario: Scenario,

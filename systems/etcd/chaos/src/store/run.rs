@@ -63,9 +63,7 @@ pub fn run(
     workload
         .wait_for_writes(correct(NodeSet::first(founders)), nodes, START_TIMEOUT)
         .map_err(|why| format!("before any fault: {why}"))?;
-    // An earlier version may not know idempotency keys.
-    let repeats = config.first_program == config.program;
-    let collections = Collections::start(&addresses, &config.workload, repeats);
+    let collections = Collections::start(&addresses, &config.workload);
     let collections = collections.map_err(describe_start_error)?;
     run.begin();
     match config.scenario {

@@ -1,9 +1,7 @@
 //! The alarms that clients have raised. They last until a client disarms them.
 //!
-//! A node of an earlier version must be able to read every command of the log. So a change of the
-//! alarms has the form of a change of a member that cannot exist, which such a node refuses without
-//! any effect. For the same reason an alarm changes the result of no other command: the states of
-//! the nodes would differ. Each node refuses the writes of its own clients instead.
+//! In the log, a change of the alarms has the form of a change of a member that cannot exist. An
+//! alarm changes the result of no other command: each node refuses the writes of its own clients.
 
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
@@ -97,7 +95,7 @@ mod tests {
 
     use super::*;
     use crate::etcd::{Etcd, Reply};
-    use replica::{Directory, Machine, Member, MemberError};
+    use replica::Machine;
 
     const ALARM: Alarm = Alarm { kind: AlarmKind::NoSpace, member: u64::MAX };
 
@@ -129,16 +127,5 @@ mod tests {
         (0..MAX_ALARMS as u64).for_each(|member| _ = raise(member));
         assert_eq!(raise(u64::MAX), Reply::Refused(Error::TooManyRequests));
         assert!(matches!(raise(0), Reply::Member(_)));
-    }
-
-    /// An earlier version passes the command to its directory.
-    #[test]
-    fn the_directory_refuses_the_command_of_an_alarm() {
-        let mut directory = Directory::default();
-        assert!(directory.apply(MemberChange::Found(Vec::from([Member::default()]))).is_ok());
-        let before = directory.clone();
-        let Command::Member(change) = ALARM.raise() else { panic!("It changes a member.") };
-        assert_eq!(directory.apply(change), Err(MemberError::NotFound));
-        assert_eq!(directory, before);
     }
 }

@@ -23,6 +23,7 @@ mod check;
 mod checksum;
 mod command;
 mod duration;
+mod earlier_formats;
 mod first_key;
 mod history;
 mod keys;
@@ -35,7 +36,6 @@ mod store;
 mod text;
 mod transfer;
 mod txn;
-mod uniform;
 mod version;
 mod version_list;
 mod weight;
@@ -56,6 +56,7 @@ pub use command::{
     Command, Compact, Compare, DeleteRange, LeaseCommand, Operand, Operation, Put, Query, Range,
     Relation, SortOrder, SortTarget, Txn,
 };
+pub use earlier_formats::{UniformEtcd, announce_uniform, client_urls};
 pub use history::SKIPPED_REVISIONS;
 pub use keys::Keys;
 pub use leases::{MAX_TTL, MIN_TTL};
@@ -71,7 +72,6 @@ pub use store::{
     COMPACTED_AT_ONCE, COMPACTED_PER_CHANGE, COMPACTED_PER_WRITE, QUICK_VERSIONS, ScanSteps, Steps,
 };
 pub use transfer::Part;
-pub use uniform::{UniformEtcd, announce_uniform, client_urls};
 use version::Version;
 
 /// The number of leases that expire at once, so that other commands need not wait if many do.

@@ -2,12 +2,10 @@
 //!
 //! The store has one version of a key for each revision, which is all that a read sees. A watcher
 //! also gets the versions that the same transaction has replaced. Such transactions are rare, so
-//! each keeps a copy of all its events here. Checksums do not cover that copy, and thus stay equal
-//! to those of members that run release 4.
+//! each keeps a copy of all its events here. Checksums do not cover that copy.
 //!
-//! Such members must also be able to receive a state, and they know no part for these events. But
-//! they ignore a list of changes that has a negative revision. So a part carries each event as a
-//! change of revision -1, with the event in postcard's format in place of the key.
+//! A part of the state carries each event as a change of revision -1, with the event in postcard's
+//! format in place of the key.
 
 use alloc::vec::Vec;
 

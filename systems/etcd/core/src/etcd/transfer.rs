@@ -66,7 +66,7 @@ enum Content {
     IndexedVersions(IndexedVersionList),
     /// The replies to commands with idempotency keys.
     Replies(Vec<KeptReply>),
-    /// The alarms. This part exists only while there are any, because earlier versions lack it.
+    /// The alarms. This part exists only while there are any.
     Alarms(Vec<Alarm>),
 }
 

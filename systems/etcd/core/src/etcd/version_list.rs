@@ -106,7 +106,7 @@ mod tests {
     use super::*;
     use crate::etcd::KeyValue;
 
-    /// Checkpoints and peers of earlier versions have this format.
+    /// Stored checkpoints have this format.
     #[test]
     fn the_format_is_a_sorted_list_of_pairs() {
         let pair = |number: u8| KeyValue {

@@ -5,8 +5,8 @@ use node::Url;
 use node::tls::Tls;
 use serde_json::{Value, json};
 
-/// The path of the login, and that of versions whose page has none of its own.
-const LOGIN: [&str; 2] = ["/console/v3/auth/authenticate", "/v3/auth/authenticate"];
+/// The path of the login.
+const LOGIN: &str = "/console/v3/auth/authenticate";
 
 /// A client of the members' pages.
 pub struct Console {
@@ -50,12 +50,9 @@ impl Console {
         self.token = None;
         let Some((name, password)) = &self.user else { return Ok(()) };
         let request = json!({ "name": name, "password": password });
-        let mut response = self.request(url, LOGIN[0], Some(&request)).await?;
-        if response.0 == 404 {
-            response = self.request(url, LOGIN[1], Some(&request)).await?;
-        }
-        self.token = response.1["token"].as_str().map(str::to_string);
-        match message(&response.1) {
+        let (_, response) = self.request(url, LOGIN, Some(&request)).await?;
+        self.token = response["token"].as_str().map(str::to_string);
+        match message(&response) {
             reason if self.token.is_some() || reason.ends_with("is not enabled") => Ok(()),
             reason => Err(reason.into()),
         }

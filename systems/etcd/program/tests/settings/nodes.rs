@@ -51,6 +51,25 @@ fn zero_is_the_default_and_a_negative_quota_is_none() {
 }
 
 #[test]
+fn a_held_node_keeps_the_version_until_it_starts_without_the_flag() {
+    let (folder, base) = (folder(), free_ports(1));
+    let address = format!("127.0.0.1:{base}");
+    let metrics = || testkit::request_text(&address, "GET /metrics", &[], "").unwrap();
+    let mut server = Server::start(node(folder.path(), base, 0, 1, &[]).arg("--hold-upgrade"));
+    server.wait_for_event("serving");
+    put(base);
+    let held = metrics();
+    assert!(held.contains("synod_upgrade_held 1") && held.contains("synod_cluster_version 5"));
+    stop(&mut server);
+
+    let server = Server::start(&mut node(folder.path(), base, 0, 1, &[]));
+    server.wait_for_event("version");
+    put(base);
+    let raised = metrics();
+    assert!(!raised.contains("synod_upgrade_held") && raised.contains("synod_cluster_version 6"));
+}
+
+#[test]
 fn events_are_appended_to_a_private_file() {
     let (folder, base) = (folder(), free_ports(1));
     for starts in 1..=2 {

@@ -56,7 +56,6 @@ fn grpc_and_http_can_have_ports_of_their_own() {
     assert!(bench("http://127.0.0.1:@0/").0);
 }
 
-/// Earlier versions use a certificate at every port, whatever its URL says.
 #[test]
 fn a_certificate_with_only_http_urls_keeps_its_tls() {
     let machine = Machine::new();

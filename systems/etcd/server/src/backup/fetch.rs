@@ -14,8 +14,9 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
 use super::source::{Source, Trailer};
-use super::{bolt, export, parts, salvage};
+use super::{bolt, export, salvage};
 use crate::channel::open_channel;
+use crate::earlier_formats::backup_1;
 use crate::error::Error;
 
 /// The time limit for the connection, and for the beginning of each response.
@@ -164,7 +165,7 @@ fn is_replaceable(path: &Path) -> io::Result<bool> {
         return Ok(false);
     }
     let source = Source::open(File::open(path)?)?;
-    if source.size() == 0 || parts::version(&source).is_some() {
+    if source.size() == 0 || backup_1::version(&source).is_some() {
         return Ok(true);
     }
     // Only the checksum at its end tells a backup from the database of a member of etcd.

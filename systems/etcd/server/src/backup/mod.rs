@@ -25,11 +25,10 @@ mod export;
 mod fetch;
 mod import;
 mod journal;
-mod parts;
 mod revision;
 mod salvage;
 mod schema;
-mod source;
+pub(crate) mod source;
 #[cfg(test)]
 mod tests;
 
@@ -46,6 +45,7 @@ pub use revision::current_revision;
 pub use schema::VERSION;
 use source::{Source, Trailer};
 
+use crate::earlier_formats::backup_1;
 use crate::error::Error;
 
 const MAY_LACK_WRITES: &str = "the database of a member that was killed lacks its last writes, \
@@ -140,14 +140,14 @@ impl Backup {
         };
         let other = "Use another backup. If there is none, --skip-hash-check restores this one";
         let wrong = "it is damaged: the SHA-256 at its end is wrong";
-        let state = if let Some(version) = parts::version(source) {
+        let state = if let Some(version) = backup_1::version(source) {
             check_version(version.into(), 1)?;
             match source.check_trailer()?.0 {
                 Trailer::Right => {}
                 Trailer::Wrong => doubt(wrong, other)?,
                 Trailer::Missing => doubt("it is incomplete: it has no SHA-256 at its end", other)?,
             }
-            parts::read(source)?
+            backup_1::read(source)?
         } else {
             let reader = bolt::Reader::open(source)?;
             let reader = reader.ok_or("it is neither a backup of Synod nor one of etcd")?;

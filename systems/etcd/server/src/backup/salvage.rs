@@ -11,7 +11,7 @@ use protocols_order::zab::{self, Zab};
 use replica::{Command, Record, Replica, seat};
 use store::etcd::{self, Etcd};
 
-use crate::format_1;
+use crate::earlier_formats::log_1;
 use crate::replay::apply;
 
 /// Returns the state after all entries of a log. That includes those which the member did not know
@@ -19,7 +19,7 @@ use crate::replay::apply;
 pub fn read(data: &Path) -> Result<Etcd, String> {
     let owner = log::owner(data).ok_or("the directory has no log")?;
     // A backup has no members, so the founders do not matter.
-    format_1::convert(data, owner, NodeSet::EMPTY).map_err(|why| why.to_string())?;
+    log_1::convert(data, owner, NodeSet::EMPTY).map_err(|why| why.to_string())?;
     let me = seat(NodeId(owner.node));
     match owner.engine.protocol {
         Protocol::Raft => {

@@ -27,7 +27,7 @@ pub const OWN: &[u8] = b"synod";
 pub const OWN_SECRET: &[u8] = b"secret";
 pub const OWN_VERSION: &[u8] = b"version";
 
-/// The version of Synod's backups. `parts.rs` reads those of version 1.
+/// The version of Synod's backups. `earlier_formats` reads those of version 1.
 pub const VERSION: u64 = 2;
 
 /// The byte after the revision of a deletion.

@@ -14,9 +14,9 @@ use crate::urls::Urls;
 ///
 /// # Errors
 /// Fails if the node is not one of its members.
-pub(crate) fn setup(config: &Config, urls: &Urls) -> Result<Setup, Error> {
+pub(crate) fn setup(config: &Config) -> Result<Setup, Error> {
     let mut own = config.as_member(config.me, config.own_addresses()?);
-    advertise(urls, config, &mut own);
+    advertise(&config.urls, config, &mut own);
     // A configuration has only one URL of each member.
     let place = Place::load(&config.data).ok().flatten().filter(|place| place.is_of(config));
     let members = config.members.iter().map(|(node, addresses)| {

@@ -12,7 +12,7 @@ use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
 use model::NodeId;
 use node::log::{Identity, Log, damage};
 use node::{Engine, Protocol};
-use server::{Addresses, Config, Error, NodeEvent, Options, StoreOrder};
+use server::{Addresses, Config, Error, NodeEvent, StoreOrder};
 use tokio::sync::oneshot;
 use tonic::transport::Endpoint;
 
@@ -57,10 +57,9 @@ fn serve_over(
     let [clients, peers] = [ports::reserve_address(), ports::reserve_address()];
     let members = vec![Addresses { clients: clients.into(), peers: peers.into() }];
     let usual = Config::founder(NodeId(0), IDENTITY.cluster, members, data.into());
-    let config = Config { checkpoint_bytes: 4096, order, ..usual };
-    let options = Options { wal_folder: wal.map(Into::into), ..Options::default() };
+    let config = Config { checkpoint_bytes: 4096, order, wal_folder: wal.map(Into::into), ..usual };
     let ((stop, stopped), (sender, events)) = (oneshot::channel::<()>(), mpsc::channel());
-    let run = move || server::serve(config, options, sender, async { _ = stopped.await });
+    let run = move || server::serve(config, sender, async { _ = stopped.await });
     let node = thread::spawn(run);
     let mut content = String::new();
     if events.iter().any(|event| matches!(event, NodeEvent::Ready)) {

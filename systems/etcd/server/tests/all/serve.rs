@@ -11,7 +11,7 @@ use std::thread::{self, JoinHandle};
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest};
 use model::NodeId;
-use server::{Addresses, Config, DEFAULT_QUOTA, Error, Listen, NodeEvent, Options};
+use server::{Addresses, Config, DEFAULT_QUOTA, Error, Listen, NodeEvent};
 use tokio::sync::oneshot;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
@@ -45,7 +45,7 @@ fn start_with(config: Config) -> Node {
     let (stop, stopped) = oneshot::channel::<()>();
     let (sender, events) = mpsc::channel();
     let thread = thread::spawn(move || {
-        server::serve(config, Options::default(), sender, async {
+        server::serve(config, sender, async {
             let _ = stopped.await;
         })
     });

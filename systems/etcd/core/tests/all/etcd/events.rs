@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use replica::Directory;
-
 use super::*;
 
 const ALL_EVENTS: &str = "3:a=1 3:c=1 3:a= 4:b= 4:c= 4:b=2 4:d=2 5:e=3";
@@ -68,29 +66,4 @@ fn the_kept_parts_have_every_event() {
     let etcd = join(postcard::from_bytes::<Vec<Part>>(&fs::read(path).unwrap()).unwrap());
     assert_eq!(events(&etcd, 2), ALL_EVENTS);
     assert_eq!(etcd, rewritten_store());
-}
-
-/// Decodes a part as releases 2 to 4 do, and returns whether they use its items.
-pub fn is_used_by_earlier_releases(part: &Part) -> bool {
-    /// The kind of a list of changes, and the last kind that all of them know.
-    const CHANGES: u32 = 1;
-    const REPLIES: u32 = 4;
-    let bytes = postcard::to_vec(part).unwrap();
-    let (_, content) =
-        postcard::take_from_bytes::<(Directory, Auth, i64, i64, Steps)>(&bytes).unwrap();
-    let (kind, items) = postcard::take_from_bytes::<u32>(content).unwrap();
-    assert!(kind <= REPLIES, "Earlier releases cannot decode the part with {part}.");
-    if kind != CHANGES {
-        return true;
-    }
-    let changes: Vec<(i64, i64, Vec<u8>)> = postcard::from_bytes(items).unwrap();
-    changes.iter().all(|(revision, index, _)| *revision >= 0 && *index >= 0)
-}
-
-#[test]
-fn a_member_of_an_earlier_release_receives_a_state_with_rewrites() {
-    let etcd = rewritten_store();
-    let old = join(parts(&etcd).into_iter().filter(is_used_by_earlier_releases));
-    assert_eq!(events(&old, 2), "3:a= 3:c=1 4:b=2 4:c= 4:d=2 5:e=3");
-    assert_eq!(old.checksum(5), etcd.checksum(5));
 }

@@ -1,4 +1,4 @@
-//! The upgrade of a Byzantine cluster from release 4, whose states have no rewrites.
+//! A Byzantine cluster with the logs and checkpoints of release 4, which have no rewrites.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, VecDeque};
@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use model::{Choices, Driver, Event, Host, Moment, NodeId, NodeSet, Out, Process, Random};
 use protocols_bft::{Agreement, HotStuff, Node, Pbft, Setup};
-use replica::{Limits, Member, MemberChange, Record, Replica, Request};
+use replica::{Directory, Limits, Member, MemberChange, Record, Replica, Request};
 use signatures::{Keys as NodeKeys, Scheme};
 use store::byzantine::{Ordered, distrusting, setup};
 
-use super::events::{events, is_used_by_earlier_releases};
+use super::events::events;
 use super::*;
 
 const NODES: usize = 4;
@@ -178,10 +178,25 @@ fn entry(node: NodeId) -> Member {
     Member { name: node.to_string(), clients, ..Member::default() }
 }
 
+/// Returns whether a part is a list of changes with a negative revision.
+fn has_rewrites(part: &Part) -> bool {
+    /// The kind of a list of changes.
+    const CHANGES: u32 = 1;
+    let bytes = postcard::to_vec(part).unwrap();
+    let (_, content) =
+        postcard::take_from_bytes::<(Directory, Auth, i64, i64, Steps)>(&bytes).unwrap();
+    let (kind, items) = postcard::take_from_bytes::<u32>(content).unwrap();
+    if kind != CHANGES {
+        return false;
+    }
+    let changes: Vec<(i64, i64, Vec<u8>)> = postcard::from_bytes(items).unwrap();
+    changes.iter().any(|(revision, ..)| *revision < 0)
+}
+
 /// Turns a checkpoint into one that release 4 has written.
 fn drop_rewrites<O, B>(records: &mut Vec<Record<O, B, Part>>) {
     records.retain(|record| match record {
-        Record::State(part) => is_used_by_earlier_releases(&part.content),
+        Record::State(part) => !has_rewrites(&part.content),
         _ => true,
     });
     let last = records.iter_mut().rfind(|record| matches!(record, Record::State(_)));
@@ -190,7 +205,7 @@ fn drop_rewrites<O, B>(records: &mut Vec<Record<O, B, Part>>) {
     }
 }
 
-/// n0 is upgraded before a rewrite, and n1 after it. Returns the events that n3 then receives.
+/// n0 replays a rewrite, and n1 has a checkpoint after it. Returns the events that n3 receives.
 fn upgrade_around_a_rewrite<A: Agreement<Command = Ordered>, M: Store>(
     order: fn(Setup<Ordered>) -> Node<A>,
 ) -> Option<String> {
@@ -204,7 +219,7 @@ fn upgrade_around_a_rewrite<A: Agreement<Command = Ordered>, M: Store>(
 }
 
 #[test]
-fn a_lagging_member_catches_up_although_the_others_were_upgraded_at_different_times() {
+fn a_lagging_member_catches_up_although_the_others_have_different_checkpoints() {
     let last_event = Some("2:a=".into());
     assert_eq!(upgrade_around_a_rewrite::<_, UniformEtcd>(Pbft::new), last_event);
     assert_eq!(upgrade_around_a_rewrite::<_, UniformEtcd>(HotStuff::new), last_event);
@@ -212,7 +227,7 @@ fn a_lagging_member_catches_up_although_the_others_were_upgraded_at_different_ti
 
 /// The story above tests something only while this holds.
 #[test]
-fn a_lagging_member_is_stuck_if_the_others_keep_rewrites_during_an_upgrade() {
+fn a_lagging_member_is_stuck_if_the_others_keep_rewrites_of_an_earlier_log() {
     assert_eq!(upgrade_around_a_rewrite::<_, Etcd>(Pbft::new), None);
     assert_eq!(upgrade_around_a_rewrite::<_, Etcd>(HotStuff::new), None);
 }

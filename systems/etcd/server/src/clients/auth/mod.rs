@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use api::etcd::Error;
 use replica::Operation;
-use store::etcd::{Auth, AuthError, Command, Error as StoreError, Etcd, Keys, Query, ROOT, Reply};
+use store::etcd::{Auth, AuthError, Command, Error as StoreError, Etcd, Keys, Query, Reply};
 use tokio::time::timeout;
 use tonic::codegen::http::header::AUTHORIZATION;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
@@ -262,16 +262,12 @@ impl EtcdService {
     ///
     /// # Errors
     /// Fails if a token is no valid header, which is a bug.
-    pub(crate) fn as_root<T>(&self, message: T) -> Result<Request<T>, Status> {
+    pub(crate) fn as_member<T>(&self, message: T) -> Result<Request<T>, Status> {
         let mut request = Request::new(message);
         let Some(auth) = self.enabled_auth() else { return Ok(request) };
-        // Earlier versions know only the token of root, which some nodes cannot sign.
-        let of_root = self.tokens.create(&auth, ROOT).ok();
-        for (name, token) in [(MEMBER, Some(tokens::of_member(&auth))), ("token", of_root)] {
-            let Some(token) = token else { continue };
-            let token = token.parse().map_err(|_| Status::internal("a token is malformed"))?;
-            request.metadata_mut().insert(name, token);
-        }
+        let token = tokens::of_member(&auth).parse();
+        let token = token.map_err(|_| Status::internal("a token is malformed"))?;
+        request.metadata_mut().insert(MEMBER, token);
         Ok(request)
     }
 
@@ -323,7 +319,7 @@ impl EtcdService {
             let name = self.certificate_user.as_deref();
             return Ok(name.map(|name| Identity { name: name.into(), revision: None }));
         };
-        let token = token.to_str().ok().filter(|_| self.options.has_tokens);
+        let token = token.to_str().ok().filter(|_| self.config.has_tokens);
         let token = token.ok_or(AuthError::InvalidToken)?;
         self.tokens.user(auth, token.strip_prefix("Bearer ").unwrap_or(token)).map(Some)
     }

@@ -51,6 +51,11 @@ impl EtcdService {
         metrics.probes(is_ready, is_ready && !has_problem);
         metrics.members(directory.members().count(), reached);
         metrics.node(status, queue, status.leader() == Some(config.me));
+        let help = "The release whose formats the cluster has, as far as this node knows.";
+        metrics.gauge("cluster_version", help, status.version().0.into());
+        if config.holds_upgrade {
+            metrics.gauge("upgrade_held", "Exists while this node runs with --hold-upgrade.", 1);
+        }
         metrics
     }
 }

@@ -110,7 +110,7 @@ impl EtcdService {
 
     /// Waits until the node is ready, as a client's request would. Returns the problem otherwise.
     async fn missing_state(&self) -> Option<String> {
-        let ready = timeout(self.options.request_timeout(), self.status.wait_until_ready());
+        let ready = timeout(self.config.request_timeout(), self.status.wait_until_ready());
         ready.await.err().map(|_| NO_STATE.into())
     }
 

@@ -25,7 +25,7 @@ use crate::clients::transport::authority::Connection;
 use crate::clients::transport::grpc::{CallOptions, is_grpc, until};
 use crate::clients::transport::handshake;
 use crate::clients::transport::response_memory::SMALL_RESPONSE;
-use crate::options::Options;
+use crate::config::Config;
 
 /// A connection of a client, with or without TLS.
 type ClientStream = Connection<handshake::Stream>;
@@ -52,7 +52,7 @@ const WRITE_BYTES: usize = 80 << 10;
 pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
     let mut builder = h2::server::Builder::new();
     builder
-        .max_concurrent_streams(service.options.max_streams.unwrap_or(u32::MAX).min(MAX_STREAMS))
+        .max_concurrent_streams(service.config.max_streams.unwrap_or(u32::MAX).min(MAX_STREAMS))
         // A client may give all its calls up at once.
         .max_pending_accept_reset_streams(MAX_STREAMS as usize)
         // A stream makes its next response when no more than this is left of the last one.
@@ -62,7 +62,7 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
         .max_header_list_size(MAX_HEADER_BYTES);
     let opened = grpc::server::Connection::open(stream, &builder, WRITE_BYTES);
     let Ok(Ok(mut connection)) = timeout(HANDSHAKE_TIMEOUT, opened).await else { return };
-    let mut client_is_gone = pin!(ping(connection.take_pings(), &service.options));
+    let mut client_is_gone = pin!(ping(connection.take_pings(), &service.config));
     let (mut stop, mut is_stopping) = (pin!(service.queue.wait_until_stopping()), false);
     loop {
         let request = tokio::select! {
@@ -89,12 +89,12 @@ pub async fn serve(stream: ClientStream, service: Arc<EtcdService>) {
 }
 
 /// Pings the client, and returns when it does not respond.
-async fn ping(pings: Option<PingPong>, options: &Options) {
-    let Some(interval) = options.keepalive_interval else { return std::future::pending().await };
+async fn ping(pings: Option<PingPong>, config: &Config) {
+    let Some(interval) = config.keepalive_interval else { return std::future::pending().await };
     let mut pings = pings.expect("Nothing else has taken the pings of this connection.");
     loop {
         sleep(interval).await;
-        let answer = timeout(options.keepalive_timeout, pings.ping(Ping::opaque())).await;
+        let answer = timeout(config.keepalive_timeout, pings.ping(Ping::opaque())).await;
         if !matches!(answer, Ok(Ok(_))) {
             return;
         }

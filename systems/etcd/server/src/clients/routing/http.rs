@@ -146,7 +146,7 @@ pub async fn serve_stream(
 
 /// Executes a request at the port for clients.
 async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<Body> {
-    if let Some(host) = forbidden_host(&request, &service.options).filter(|_| !service.has_tls) {
+    if let Some(host) = forbidden_host(&request, &service.config).filter(|_| !service.has_tls) {
         let advice = format!("The host {host:?} is unknown: use TLS, or --host-whitelist.\n");
         return plain(StatusCode::MISDIRECTED_REQUEST, advice);
     }
@@ -185,7 +185,7 @@ async fn respond(request: Request<Body>, service: Arc<EtcdService>) -> Response<
             plain(StatusCode::BAD_REQUEST, CERTIFICATE_REFUSAL)
         }
         _ => {
-            let cors = cors_headers(&request, &service.options);
+            let cors = cors_headers(&request, &service.config);
             let mut response = respond_as_etcd(request, service).await;
             response.headers_mut().extend(cors);
             response
@@ -201,14 +201,14 @@ async fn respond_as_etcd(request: Request<Body>, service: Arc<EtcdService>) -> R
         return redirect_to_clean_path(request.uri());
     }
     let is_api = ["/v3/", "/v3beta/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
-    if !is_api || !service.options.has_gateway {
+    if !is_api || !service.config.has_gateway {
         let (head, _) = request.into_parts();
         return probes::respond(&head.method, &head.uri, &service).await;
     }
     if !websocket::is_requested(&request) {
         return gateway::respond(request, service).await;
     }
-    if is_from_forbidden_page(&request, &service.options) {
+    if is_from_forbidden_page(&request, &service.config) {
         return plain(StatusCode::FORBIDDEN, "The origin of this page is not in --cors.\n");
     }
     websocket::accept(request, service)

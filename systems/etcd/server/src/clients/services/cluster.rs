@@ -7,7 +7,7 @@ use api::etcd::etcdserverpb::cluster_server::Cluster;
 use api::etcd::etcdserverpb::{
     Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
     MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse,
-    MemberUpdateRequest, MemberUpdateResponse, ResponseHeader, StatusRequest,
+    MemberUpdateRequest, MemberUpdateResponse, ResponseHeader,
 };
 use model::NodeId;
 use node::Address;
@@ -37,7 +37,7 @@ impl Cluster for EtcdService {
         self.check_current_root(&request).await?;
         self.check_members_can_change()?;
         let is_learner = request.get_ref().is_learner;
-        if is_learner && self.options.max_learners.is_some() {
+        if is_learner && self.config.max_learners.is_some() {
             self.revision().await?; // The count must include the learners added through others.
         }
         let member = replica::Member { peers, is_learner, ..replica::Member::default() };
@@ -62,7 +62,7 @@ impl Cluster for EtcdService {
         let status = &self.status.node;
         let may_stop =
             || status.has_departed(node) || (node == self.config.me && status.is_dismissed());
-        if !holds_within(self.options.request_timeout(), may_stop).await {
+        if !holds_within(self.config.request_timeout(), may_stop).await {
             return Err(Error::TimedOut.into());
         }
         let (header, members) = self.members().await?;
@@ -118,11 +118,9 @@ impl Cluster for EtcdService {
 impl EtcdService {
     /// Checks that this node may propose a change. It waits a short time for a reason to end.
     async fn admit(&self, call: &MemberCall) -> Result<(), Status> {
-        let learner = self.with_admission(|admission| {
-            admission.learner_to_ask(call).map(|(node, member)| (node, member.clone()))
-        });
+        let learner = self.with_admission(|it| it.learner_to_ask(call).map(|(node, _)| node));
         let applied = match learner {
-            Some((node, member)) => self.progress_of(node, &member).await?,
+            Some(node) => self.applied_slot_of(node).await,
             None => None,
         };
         let check = || self.with_admission(|admission| admission.check(call, applied));
@@ -141,28 +139,9 @@ impl EtcdService {
             is_ready: status.is_ready(),
             connected: &status.connected_members(),
             applied: status.applied_slot(),
-            max_learners: self.options.max_learners,
+            max_learners: self.config.max_learners,
             mutant: JoinerMutant::None,
         })
-    }
-
-    /// Returns the last slot that a member has applied, if it answers.
-    async fn progress_of(
-        &self,
-        node: NodeId,
-        member: &replica::Member,
-    ) -> Result<Option<u64>, Status> {
-        if let Some(applied) = self.applied_slot_of(node).await {
-            return Ok(Some(applied));
-        }
-        // An earlier version answers only on its port for clients.
-        let Ok(channel) = self.channel_to(member) else { return Ok(None) };
-        let status = calls::status(channel, self.as_root(StatusRequest {})?).await.ok();
-        Ok(status.map(Response::into_inner).and_then(|status| {
-            // A URL such as localhost may lead elsewhere.
-            let is_asked = status.header?.member_id == self.config.member_id(node);
-            is_asked.then_some(status.raft_applied_index)
-        }))
     }
 
     fn check_members_can_change(&self) -> Result<(), Status> {
@@ -199,7 +178,7 @@ impl EtcdService {
 
     /// Waits a short time for a condition, and returns whether it holds.
     async fn settles(&self, holds: impl Fn() -> bool) -> bool {
-        holds_within(SETTLE_TIMEOUT.max(2 * self.options.election_timeout().end), holds).await
+        holds_within(SETTLE_TIMEOUT.max(2 * self.config.election_timeout().end), holds).await
     }
 
     fn node(&self, member_id: u64) -> Result<NodeId, Status> {

@@ -105,7 +105,7 @@ impl EtcdService {
     }
 
     async fn checksum_of(&self, member: &Member, revision: i64) -> Result<HashKvResponse, Status> {
-        let mut request = self.as_root(HashKvRequest { revision })?;
+        let mut request = self.as_member(HashKvRequest { revision })?;
         request.metadata_mut().insert(COMPARES_MEMBERS, MetadataValue::from_static("true"));
         Ok(calls::hash_kv(self.channel_to(member)?, request).await?.into_inner())
     }

@@ -160,7 +160,7 @@ impl Maintenance for EtcdService {
         let target = target.ok_or_else(|| Status::failed_precondition(BAD_TRANSFEREE))?;
         self.status.request_transfer(target);
         let deadline =
-            Instant::now() + TRANSFER_TIMEOUT.max(2 * self.options.election_timeout().end);
+            Instant::now() + TRANSFER_TIMEOUT.max(2 * self.config.election_timeout().end);
         while self.status.leader() != Some(target) {
             if Instant::now() > deadline {
                 return Err(Error::TimedOut.into());

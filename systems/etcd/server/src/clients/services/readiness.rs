@@ -37,7 +37,7 @@ const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 impl EtcdService {
     /// Returns the election timeout by which streams wait for a leader.
     pub(crate) fn election_patience(&self) -> Duration {
-        self.options.election_timeout().start.max(MIN_PATIENCE)
+        self.config.election_timeout().start.max(MIN_PATIENCE)
     }
 
     /// Returns whether a request with this path must wait until the node is ready.
@@ -61,7 +61,7 @@ impl EtcdService {
             }
             sleep(LEADER_CHECK_INTERVAL).await;
         }
-        let limit = self.options.request_timeout();
+        let limit = self.config.request_timeout();
         timeout(limit, self.status.wait_until_ready()).await.map_err(|_| Error::TimedOut)
     }
 }

@@ -125,12 +125,12 @@ impl AuthService for EtcdService {
                 break auth;
             }
             drop(auth); // Waiting logins must not keep many versions of all users.
-            if !place.verify(&name, &password, &hash, self.options.bcrypt_cost).await? {
+            if !place.verify(&name, &password, &hash, self.config.bcrypt_cost).await? {
                 return Err(refused(AuthError::WrongPassword).into());
             }
             verified = Some(hash);
         };
-        if !self.options.has_tokens {
+        if !self.config.has_tokens {
             return Err(refused(AuthError::WrongPassword).into());
         }
         if password.is_empty() {
@@ -297,7 +297,7 @@ impl EtcdService {
     ) -> Result<Option<ResponseHeader>, Status> {
         // A stranger must not take a turn.
         self.check_twice(|| self.check(caller, check_root)).await?;
-        let turn = timeout(self.options.request_timeout(), self.auth_turn.lock()).await;
+        let turn = timeout(self.config.request_timeout(), self.auth_turn.lock()).await;
         let _turn = turn.map_err(|_| Error::TooManyRequests)?;
         loop {
             let (header, auth) = self.read_auth(caller, check_root).await?;
@@ -321,11 +321,11 @@ impl EtcdService {
     async fn hash(&self, caller: &Caller, password: String) -> Result<String, Status> {
         passwords::check_length(&password)?;
         self.check_twice(|| self.check(caller, check_root)).await?;
-        CHANGES.enter(password.len())?.hash(password, self.options.bcrypt_cost).await
+        CHANGES.enter(password.len())?.hash(password, self.config.bcrypt_cost).await
     }
 
     fn import_hash(&self, encoded: &str) -> Result<String, Status> {
-        passwords::import(encoded, self.options.bcrypt_cost)?.ok_or_else(no_password)
+        passwords::import(encoded, self.config.bcrypt_cost)?.ok_or_else(no_password)
     }
 }
 

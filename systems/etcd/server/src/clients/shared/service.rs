@@ -18,7 +18,6 @@ use crate::clients::transport::request_memory::RequestMemory;
 use crate::clients::transport::response_memory::ResponseMemory;
 use crate::config::Config;
 use crate::event_loop::{ClientOperation, ClientQueue};
-use crate::options::Options;
 use crate::order::StoreOrder;
 use crate::states::States;
 use crate::status::Status;
@@ -34,7 +33,6 @@ pub struct EtcdService {
     pub(crate) queue: Arc<ClientQueue<Etcd>>,
     pub(crate) status: Arc<Status>,
     pub(crate) config: Arc<Config>,
-    pub(crate) options: Arc<Options>,
     pub(crate) watches: Arc<Watches>,
     pub(crate) handled: Arc<RequestCounts>,
     pub(crate) history: Arc<History>,
@@ -74,7 +72,6 @@ impl EtcdService {
             queue,
             status,
             config,
-            options: Arc::default(),
             watches,
             handled,
             history,
@@ -94,11 +91,6 @@ impl EtcdService {
         }
     }
 
-    /// Returns these services with other settings than the usual ones.
-    pub(crate) fn with_options(self, options: Options) -> EtcdService {
-        EtcdService { options: Arc::new(options), ..self }
-    }
-
     /// Returns the services for a new connection, whose certificate may name a user.
     pub(crate) fn for_connection(&self, user: Option<String>, has_tls: bool) -> EtcdService {
         let (memory, requests) = (self.memory.for_connection(), self.requests.for_connection());
@@ -116,10 +108,10 @@ impl EtcdService {
     pub(crate) fn leader_timeout(&self) -> std::ops::Range<Duration> {
         #[cfg(feature = "all-engines")]
         if self.order().is_byzantine() {
-            let (tick, patience) = crate::further_orders::byzantine_timers(&self.options);
+            let (tick, patience) = crate::further_orders::byzantine_timers(&self.config);
             return tick * patience..tick * (patience + 1);
         }
-        self.options.election_timeout()
+        self.config.election_timeout()
     }
 
     /// Returns whether this node does the chores of the cluster. That is the leader, unless it may
@@ -214,7 +206,7 @@ impl EtcdService {
     pub async fn watch_disk(&self) {
         // After the longest election timeout, the others elect another leader. A node whose sync
         // takes that long does not claim to know the leader.
-        let max_sync = self.options.election_timeout().end;
+        let max_sync = self.config.election_timeout().end;
         loop {
             if self.status.notice_stall(max_sync) {
                 warn!(event = "stall", "the disk is slow: a sync takes more than {max_sync:?}");

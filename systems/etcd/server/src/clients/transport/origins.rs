@@ -7,27 +7,27 @@ use hyper::header::{
 use hyper::http::uri::Authority;
 use hyper::{Request, Uri};
 
-use crate::options::Options;
+use crate::config::Config;
 
 /// Returns the name under which a request calls this node, if that name is not allowed. A page can
 /// make its own name point to this node (DNS rebinding).
-pub fn forbidden_host<B>(request: &Request<B>, options: &Options) -> Option<String> {
-    if allows_all(&options.allowed_hosts) {
+pub fn forbidden_host<B>(request: &Request<B>, config: &Config) -> Option<String> {
+    if allows_all(&config.allowed_hosts) {
         return None;
     }
     let bare = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
     let host = authority(request).map(|authority| bare(authority.host())).unwrap_or_default();
-    options.allowed_hosts.iter().all(|allowed| bare(allowed) != host).then_some(host)
+    config.allowed_hosts.iter().all(|allowed| bare(allowed) != host).then_some(host)
 }
 
 /// Returns the headers that let the page of a request read the response (CORS).
-pub fn cors_headers<B>(request: &Request<B>, options: &Options) -> HeaderMap {
+pub fn cors_headers<B>(request: &Request<B>, config: &Config) -> HeaderMap {
     let mut headers = HeaderMap::new();
-    let origin = match allows_all(&options.cors_origins) {
+    let origin = match allows_all(&config.cors_origins) {
         true => Some(HeaderValue::from_static("*")),
         false => {
             headers.insert(VARY, HeaderValue::from_static("origin"));
-            request.headers().get(ORIGIN).filter(|origin| is_listed(origin, options)).cloned()
+            request.headers().get(ORIGIN).filter(|origin| is_listed(origin, config)).cloned()
         }
     };
     if let Some(origin) = origin {
@@ -42,15 +42,15 @@ pub fn cors_headers<B>(request: &Request<B>, options: &Options) -> HeaderMap {
 
 /// Returns whether a request comes from a page of another server that is not allowed. Browsers
 /// leave this check to the server when they open a WebSocket.
-pub fn is_from_forbidden_page<B>(request: &Request<B>, options: &Options) -> bool {
+pub fn is_from_forbidden_page<B>(request: &Request<B>, config: &Config) -> bool {
     let Some(origin) = request.headers().get(ORIGIN) else { return false };
     let page = Uri::try_from(origin.as_bytes()).ok().and_then(|page| page.into_parts().authority);
     let is_own = page.is_some() && page == authority(request);
-    !(is_own || allows_all(&options.cors_origins) || is_listed(origin, options))
+    !(is_own || allows_all(&config.cors_origins) || is_listed(origin, config))
 }
 
-fn is_listed(origin: &HeaderValue, options: &Options) -> bool {
-    options.cors_origins.iter().any(|allowed| origin == allowed)
+fn is_listed(origin: &HeaderValue, config: &Config) -> bool {
+    config.cors_origins.iter().any(|allowed| origin == allowed)
 }
 
 /// Returns whether a list allows everything. As in etcd, an empty one does.

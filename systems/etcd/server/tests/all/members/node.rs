@@ -16,7 +16,7 @@ use api::etcd::etcdserverpb::{
 };
 use model::{NodeId, NodeSet};
 use node::tls::Tls;
-use server::{Addresses, Config, Error, Listen, NodeEvent, Options, open_channel};
+use server::{Addresses, Config, Error, Listen, NodeEvent, open_channel};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tonic::transport::Channel;
@@ -41,7 +41,7 @@ impl Node {
         let own = config.own_addresses().expect("It is a member.").clone();
         let (data, tls) = (config.data.clone(), config.tls.clone());
         let thread = thread::spawn(move || {
-            server::serve(config, Options::default(), sender, async {
+            server::serve(config, sender, async {
                 let _ = stopped.await;
             })
         });

@@ -12,7 +12,7 @@ use crate::members::node::eventually;
 
 #[test]
 fn the_console_needs_a_user() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     let login = json!({ "name": "alice", "password": "first" }).to_string();
     let login = node.http("", "POST /console/v3/auth/authenticate", &login).unwrap();
@@ -41,7 +41,7 @@ fn members_report_to_a_node_that_cannot_sign_tokens() {
     let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let signer = jwt_keys("ES256", "priv-key", &pair.serialize_pem());
     let checker = jwt_keys("ES256", "pub-key", &pair.public_key_pem());
-    let nodes = Node::cluster(3, |config, _| {
+    let nodes = Node::cluster(3, |config| {
         config.jwt = Some(if config.me.0 == 0 { signer.clone() } else { checker.clone() });
     });
     let root = nodes[0].log_in("root", "secret").unwrap();
@@ -79,8 +79,7 @@ fn a_certificate_is_a_login_for_the_console_but_not_for_the_gateway() {
         is_self_signed: false,
     };
     let credentials = Arc::new(Credentials::load(files).unwrap());
-    let node =
-        Node::cluster(1, |config, _| config.tls.clients = Some(credentials.clone())).remove(0);
+    let node = Node::cluster(1, |config| config.tls.clients = Some(credentials.clone())).remove(0);
     assert_eq!(node.http("", "GET /console", "").unwrap()["user"], "root");
     let range = json!({ "key": encode("key") }).to_string();
     node.http("", "POST /console/v3/kv/range", &range).expect("The certificate names root.");

@@ -14,7 +14,7 @@ use node::{DENIED, INVALID_TOKEN, NO_USER, Node, encode};
 
 #[test]
 fn each_method_needs_what_it_needs_in_etcd() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     let alice = node.log_in("alice", "first").unwrap();
     let backwards = json!({ "key": encode("z"), "range_end": encode("a") });
@@ -43,7 +43,7 @@ fn each_method_needs_what_it_needs_in_etcd() {
 
 #[test]
 fn an_unknown_kind_of_permission_permits_nothing() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     let perm = json!({ "permType": 3, "key": encode("private") });
     node.ok(&root, "auth/role/grant", json!({ "name": "alice", "perm": perm }));
@@ -53,7 +53,7 @@ fn an_unknown_kind_of_permission_permits_nothing() {
 
 #[test]
 fn the_revision_of_the_users_counts_as_in_etcd() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     let revision = || node.ok("", "auth/status", json!({}))["authRevision"].clone();
     assert_eq!(revision(), "3");
     node.ok(&root, "auth/user/grant", json!({ "user": "root", "role": "root" }));
@@ -67,7 +67,7 @@ fn the_revision_of_the_users_counts_as_in_etcd() {
 
 #[test]
 fn concurrent_changes_through_all_nodes_succeed() {
-    let nodes = Node::cluster(3, |_, _| {});
+    let nodes = Node::cluster(3, |_| {});
     let root = nodes[0].log_in("root", "secret").unwrap();
     thread::scope(|scope| {
         for (number, node) in nodes.iter().cycle().take(9).enumerate() {

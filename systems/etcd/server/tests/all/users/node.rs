@@ -8,7 +8,7 @@ use std::thread::{self, JoinHandle};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use serde_json::{Value, json};
-use server::{Config, NodeEvent, Options};
+use server::{Config, NodeEvent};
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tonic::Request;
@@ -34,19 +34,18 @@ pub struct Node {
 impl Node {
     /// Starts a cluster in which root has the password `secret`. `prepare` can change the settings
     /// of each node.
-    pub fn cluster(nodes: u16, prepare: impl Fn(&mut Config, &mut Options)) -> Vec<Node> {
+    pub fn cluster(nodes: u16, prepare: impl Fn(&mut Config)) -> Vec<Node> {
         let members: Vec<_> = (0..nodes).map(|_| addresses()).collect();
         let start = |node| {
             let data = tempfile::tempdir().expect("A folder can be created.");
-            let (mut config, mut options) =
-                (config(&members, node, data.path()), Options::default());
-            options.bcrypt_cost = 4;
-            prepare(&mut config, &mut options);
+            let mut config = config(&members, node, data.path());
+            config.bcrypt_cost = 4;
+            prepare(&mut config);
             let tls = config.tls.clients.as_ref().map(|credentials| credentials.client());
             let ((stop, stopped), (sender, events)) = (oneshot::channel(), mpsc::channel());
             let thread = thread::spawn(move || {
                 let stopped = async { _ = stopped.await };
-                server::serve(config, options, sender, stopped).expect("The node runs.");
+                server::serve(config, sender, stopped).expect("The node runs.");
             });
             let address = members[usize::from(node)].clients.to_string();
             (Node { address, tls, running: Some((stop, thread)), _data: data }, events)
@@ -63,7 +62,7 @@ impl Node {
     }
 
     /// Starts a single node, and returns it with a token of root.
-    pub fn start(prepare: impl Fn(&mut Config, &mut Options)) -> (Node, String) {
+    pub fn start(prepare: impl Fn(&mut Config)) -> (Node, String) {
         let node = Node::cluster(1, prepare).remove(0);
         let root = node.log_in("root", "secret").expect("Root can log in.");
         (node, root)

@@ -11,7 +11,7 @@ const NO_PASSWORD: &str = "auth: authentication failed, password was given for n
 
 #[test]
 fn a_change_never_makes_the_empty_password_valid() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     for (password, hash, valid) in [
         ("", HASH, Some("hashed")),
@@ -33,7 +33,7 @@ fn a_change_never_makes_the_empty_password_valid() {
 /// etcd ignores the hash, and accepts the empty password.
 #[test]
 fn a_user_can_be_added_with_a_hash() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     let user = json!({ "name": "alice", "hashedPassword": encode(HASH) });
     node.ok(&root, "auth/user/add", user.clone());
     assert_eq!(node.log_in("alice", "").unwrap_err(), WRONG_PASSWORD);
@@ -44,7 +44,7 @@ fn a_user_can_be_added_with_a_hash() {
 
 #[test]
 fn a_user_without_a_password_never_gets_one() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     let user = json!({ "name": "alice", "password": "first", "options": { "no_password": true } });
     node.ok(&root, "auth/user/add", user);
     node.ok(&root, "auth/user/changepw", json!({ "name": "alice", "password": "second" }));
@@ -56,7 +56,7 @@ fn a_user_without_a_password_never_gets_one() {
 /// etcd accepts the cost 31, and then computes each login for more than a day.
 #[test]
 fn a_password_that_cannot_be_checked_is_refused() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     for (field, value, reason) in [
         ("password", "p".repeat(73), "bcrypt: password length exceeds 72 bytes"),
         ("hashedPassword", "no Base64!".into(), NO_PASSWORD),

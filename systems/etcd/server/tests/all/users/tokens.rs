@@ -25,7 +25,7 @@ pub fn jwt_keys(method: &str, option: &str, content: &str) -> JwtKeys {
 
 #[tokio::test]
 async fn a_stream_does_not_outlive_its_token() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     let alice = node.log_in("alice", "first").unwrap();
     let ((watchers, creations), (leases, renewals)) = (unbounded_channel(), unbounded_channel());
@@ -34,23 +34,23 @@ async fn a_stream_does_not_outlive_its_token() {
     let renewals = with_token(&alice, UnboundedReceiverStream::new(renewals));
     let renewed = LeaseClient::new(node.channel()).lease_keep_alive(renewals).await;
     let mut renewed = renewed.unwrap().into_inner();
-    let mut use_both = async || {
-        let create = WatchCreateRequest { key: "own".into(), ..<_>::default() };
-        let request_union = Some(RequestUnion::CreateRequest(create));
-        watchers.send(WatchRequest { request_union }).unwrap();
-        leases.send(LeaseKeepAliveRequest { id: 7 }).unwrap();
-        let reason = watch.message().await.unwrap().expect("The stream goes on.").cancel_reason;
-        (reason, renewed.message().await.err().map(|error| error.message().to_string()))
-    };
-    assert_eq!(use_both().await, (String::new(), None));
+    let create = WatchCreateRequest { key: "own".into(), ..<_>::default() };
+    let request_union = Some(RequestUnion::CreateRequest(create));
+    watchers.send(WatchRequest { request_union }).unwrap();
+    assert_eq!(watch.message().await.unwrap().expect("The stream goes on.").cancel_reason, "");
+    leases.send(LeaseKeepAliveRequest { id: 7 }).unwrap();
+    renewed.message().await.expect("The stream goes on.");
+
     node.ok(&root, "auth/user/changepw", json!({ "name": "alice", "password": "second" }));
-    let reason = format!("rpc error: code = Unauthenticated desc = {INVALID_TOKEN}");
-    assert_eq!(use_both().await, (reason, Some(INVALID_TOKEN.into())));
+    let end = watch.message().await.expect_err("The stream ends.");
+    assert!(end.message().contains("the rights of this stream have changed"), "{end}");
+    leases.send(LeaseKeepAliveRequest { id: 7 }).unwrap();
+    assert_eq!(renewed.message().await.expect_err("The stream ends.").message(), INVALID_TOKEN);
 }
 
 #[tokio::test]
 async fn a_candidate_whose_token_ends_does_not_keep_the_lock() {
-    let (node, root) = Node::start(|_, _| {});
+    let (node, root) = Node::start(|_| {});
     node.add_user(&root, "alice");
     node.ok(&root, "auth/user/grant", json!({ "user": "alice", "role": "root" }));
     let alice = node.log_in("alice", "first").unwrap();
@@ -75,7 +75,7 @@ async fn a_candidate_whose_token_ends_does_not_keep_the_lock() {
 #[test]
 fn an_outdated_jwt_is_refused_only_for_keys() {
     let keys = jwt_keys("HS256", "priv-key", "a secret");
-    let (node, root) = Node::start(|config, _| config.jwt = Some(keys.clone()));
+    let (node, root) = Node::start(|config| config.jwt = Some(keys.clone()));
     node.add_user(&root, "alice"); // These are four changes with one token.
     assert_eq!(node.read(&root, "own").unwrap_err(), OUTDATED);
     assert_eq!(node.call(&root, "kv/txn", json!({})).unwrap_err(), OUTDATED);
@@ -94,7 +94,7 @@ fn an_outdated_jwt_is_refused_only_for_keys() {
 
 #[test]
 fn a_node_without_tokens_lets_nobody_log_in() {
-    let nodes = Node::cluster(2, |config, options| options.has_tokens = config.me.0 == 0);
+    let nodes = Node::cluster(2, |config| config.has_tokens = config.me.0 == 0);
     let root = nodes[0].log_in("root", "secret").unwrap();
     assert_eq!(nodes[1].log_in("root", "secret").unwrap_err(), WRONG_PASSWORD);
     assert_eq!(nodes[1].read(&root, "key").unwrap_err(), INVALID_TOKEN);

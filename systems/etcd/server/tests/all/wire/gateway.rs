@@ -49,7 +49,7 @@ async fn exchange(socket: &mut WebSocketStream<TcpStream>, request: &str) -> Val
 
 #[tokio::test]
 async fn errors_have_the_codes_of_etcd() {
-    let node = Node::with(|config, _| config.limits.request_bytes = 1000);
+    let node = Node::with(|config| config.limits.request_bytes = 1000);
     node.client().await.keys().await;
     let put = |digits| format!(r#"{{"key": "YQ==", "value": "{}"}}"#, "A".repeat(digits));
     for (line, headers, content, expected) in [
@@ -200,9 +200,9 @@ async fn probes_answer_by_name_and_list_their_checks() {
 
 #[tokio::test]
 async fn options_restrict_hosts_origins_and_the_gateway() {
-    let node = Node::with(|_, options| {
-        options.allowed_hosts = vec!["localhost".into(), "::1".into()];
-        options.cors_origins = vec!["http://good".into()];
+    let node = Node::with(|config| {
+        config.allowed_hosts = vec!["localhost".into(), "::1".into()];
+        config.cors_origins = vec!["http://good".into()];
     });
     for (host, status) in [("localhost:2379", 200), ("[::1]:2379", 200), ("other", 421)] {
         assert_eq!(http(&node, "GET /version", &format!("Host: {host}\r\n"), "").await.0, status);
@@ -214,7 +214,7 @@ async fn options_restrict_hosts_origins_and_the_gateway() {
         assert_eq!(head.contains(&format!("access-control-allow-origin: {origin}")), is_allowed);
         assert_eq!(websocket(&node, "watch", &[("origin", origin)]).await.is_some(), is_allowed);
     }
-    let node = Node::with(|_, options| options.has_gateway = false);
+    let node = Node::with(|config| config.has_gateway = false);
     assert_eq!(http(&node, "POST /v3/maintenance/status", "", "").await.0, 404);
     assert!(websocket(&node, "watch", &[]).await.is_none());
     let (status, head, _) = http(&node, "GET /version", "", "").await;

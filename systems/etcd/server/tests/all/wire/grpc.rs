@@ -58,7 +58,7 @@ async fn a_client_that_compresses_gets_compressed_responses() {
 
 #[tokio::test]
 async fn every_kind_of_method_refuses_bad_messages_alike() {
-    let node = Node::with(|config, _| config.limits.request_bytes = 1000);
+    let node = Node::with(|config| config.limits.request_bytes = 1000);
     let client = node.client().await;
     let (exhausted, zeros) = (Code::ResourceExhausted, vec![0; 600_000]);
     let cases: [(Headers<'_>, Bytes, Code, &str); 5] = [
@@ -134,7 +134,7 @@ async fn a_call_ends_at_its_deadline_whatever_it_waits_for() {
     let (data, members) = (tempfile::tempdir().unwrap(), members(2));
     let start = |me: u16| {
         let folder = data.path().join(me.to_string());
-        Node::start(Config::founder(NodeId(me), 7, members.clone(), folder), Options::default())
+        Node::start(Config::founder(NodeId(me), 7, members.clone(), folder))
     };
     let soon = &[("grpc-timeout", "200m")];
     let exceeded = status(Code::DeadlineExceeded, "context deadline exceeded");
@@ -171,7 +171,7 @@ async fn the_deepest_transaction_passes_through_peers_and_logs() {
         let folder = data.path().join(me.to_string());
         let mut config = Config::founder(NodeId(me), 7, members.clone(), folder);
         config.limits.txn_operations = 1000;
-        Node::start(config, Options::default())
+        Node::start(config)
     };
     let nodes = [0, 1].map(start);
     for node in &nodes {
@@ -192,9 +192,9 @@ fn a_connection_gets_its_limit_of_streams_pings_and_goaway() {
     const SETTINGS: u8 = 4;
     const PING: u8 = 6;
     const GOAWAY: u8 = 7;
-    let node = Node::with(|_, options| {
-        options.max_streams = Some(9);
-        options.keepalive_interval = Some(Duration::from_millis(10));
+    let node = Node::with(|config| {
+        config.max_streams = Some(9);
+        config.keepalive_interval = Some(Duration::from_millis(10));
     });
     let mut stream = std::net::TcpStream::connect(node.address).unwrap();
     stream.set_read_timeout(Some(DEADLINE)).unwrap();

@@ -23,8 +23,7 @@ fn campaign(name: &'static str, lease: i64, bytes: usize) -> CampaignRequest {
 
 #[tokio::test]
 async fn every_write_obeys_the_size_of_requests_and_the_quota() {
-    let node =
-        Node::with(|config, _| (config.limits.request_bytes, config.quota) = (50_000, 60_000));
+    let node = Node::with(|config| (config.limits.request_bytes, config.quota) = (50_000, 60_000));
     let client = node.client().await;
     client.grant(1).await;
     let won = client.succeed(CAMPAIGN, &campaign("first", 1, 40_000)).await;

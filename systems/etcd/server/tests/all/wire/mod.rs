@@ -15,7 +15,7 @@ use h2::SendStream;
 use h2::client::{ResponseFuture, SendRequest};
 use model::NodeId;
 use prost::Message;
-use server::{Addresses, Config, NodeEvent, Options};
+use server::{Addresses, Config, NodeEvent};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
@@ -40,24 +40,23 @@ struct Node {
 impl Node {
     /// Starts a cluster of one node.
     fn new() -> Node {
-        Node::with(|_, _| {})
+        Node::with(|_| {})
     }
 
-    fn with(change: impl FnOnce(&mut Config, &mut Options)) -> Node {
+    fn with(change: impl FnOnce(&mut Config)) -> Node {
         let data = tempfile::tempdir().unwrap();
         let mut config = Config::founder(NodeId(0), 7, members(1), data.path().join("n0"));
-        let mut options = Options::default();
-        change(&mut config, &mut options);
-        let mut node = Node::start(config, options);
+        change(&mut config);
+        let mut node = Node::start(config);
         node._data = Some(data);
         node
     }
 
-    fn start(config: Config, options: Options) -> Node {
+    fn start(config: Config) -> Node {
         let (stop, stopped) = oneshot::channel::<()>();
         let (sender, events) = mpsc::channel();
         let thread = thread::spawn(move || {
-            server::serve(config, options, sender, async { _ = stopped.await }).unwrap();
+            server::serve(config, sender, async { _ = stopped.await }).unwrap();
         });
         let address = events.iter().find_map(|event| match event {
             NodeEvent::Listening { clients, .. } => Some(clients),

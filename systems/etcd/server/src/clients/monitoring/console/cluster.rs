@@ -183,7 +183,6 @@ impl EtcdService {
             Some(it) if it.status() == StatusCode::OK => {
                 Contact::from_answer(Some(it.body().as_ref()), self.config.cluster, state)
             }
-            Some(it) if it.status() == StatusCode::NOT_FOUND => Contact::OtherRelease,
             // Its port may serve only gRPC, or refuse this node's host or token.
             _ if status.is_some() => Contact::Unasked,
             _ => Contact::from_answer(None, self.config.cluster, state),
@@ -198,7 +197,7 @@ impl EtcdService {
             let Ok(mut client) = Client::over(stream).await else { continue };
             let request = hyper::Request::get(format!("{REPORT}?{}", window.query()));
             let mut request = request.body(Empty::<Bytes>::new()).ok()?;
-            *request.headers_mut() = self.as_root(()).ok()?.metadata().clone().into_headers();
+            *request.headers_mut() = self.as_member(()).ok()?.metadata().clone().into_headers();
             request.headers_mut().insert(HOST, address.to_string().parse().ok()?);
             if let Ok(response) = client.fetch(request, MAX_REPORT_BYTES).await {
                 return Some(response);

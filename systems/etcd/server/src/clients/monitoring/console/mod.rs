@@ -145,14 +145,14 @@ impl EtcdService {
     /// Asks a member for its status, at all its URLs. Returns `None` if it does not answer.
     async fn report_of(&self, node: NodeId, member: &Member) -> Option<Report> {
         if node == self.config.me {
-            let status = Maintenance::status(self, self.as_root(StatusRequest {}).ok()?).await;
+            let status = Maintenance::status(self, self.as_member(StatusRequest {}).ok()?).await;
             return Some(status.map(tonic::Response::into_inner));
         }
         let mut pending = JoinSet::new();
         // The URL of a Unix socket would lead to this machine.
         for url in client_urls(member).iter().filter(|url| Address::from_url(url).is_some()) {
             let Ok(channel) = open_channel(&self.config.tls, url, TIMEOUT) else { continue };
-            let request = self.as_root(StatusRequest {}).ok()?;
+            let request = self.as_member(StatusRequest {}).ok()?;
             pending.spawn(calls::status(channel, request));
         }
         while let Some(result) = pending.join_next().await {

@@ -1,12 +1,10 @@
-//! The store for nodes that take a state only if f + 1 copies of it are equal.
+//! Applies the log of a Byzantine cluster that began before release 5.
 //!
-//! A member of release 4 keeps no [rewrites](super::rewrites), and its upgrade does not bring them
-//! back. If the others kept them, each member could have another state, and one that lags would
-//! never get f + 1 equal copies. So no member keeps any until all run a later release.
-//!
-//! All must decide that at the same command, and release 4 must store the same evidence. So a
-//! member announces a later release in its entry of the directory: it lists its last client URL
-//! twice. That is harmless for clients, and only the member itself may publish its entry.
+//! The checkpoints of that time have no [rewrites](super::rewrites). Each member has its checkpoint
+//! at another slot, so a replay that kept rewrites would leave each with another state. A member
+//! that lags takes a state only if f + 1 copies are equal, and would never get one. So the log
+//! marks the command from which rewrites are kept: every entry of the directory then lists its last
+//! client URL twice. Release 5 applies a log by the same rule, so every member writes that mark.
 
 use alloc::string::String;
 use core::borrow::Borrow;
@@ -18,17 +16,17 @@ use replica::{Directory, Machine, Member, MemberChange, MemberError};
 use super::rewrites::Rewrites;
 use super::{Command, Etcd, Part, Query, Reply};
 
-/// A store that has the same state on all correct members, whichever releases they have run.
+/// A store that has the same state on all correct members, whichever checkpoints they began with.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct UniformEtcd(Etcd);
 
-/// Notes in the entry of a member that it runs a [`UniformEtcd`].
+/// Marks the entry of a member that keeps rewrites.
 pub fn announce_uniform(member: &mut Member) {
     let last = member.clients.last().cloned();
     member.clients.extend(last);
 }
 
-/// Returns the client URLs of a member, without the note of [`announce_uniform`].
+/// Returns the client URLs of a member, without the mark of [`announce_uniform`].
 pub fn client_urls(member: &Member) -> &[String] {
     match &member.clients[..] {
         [.., previous, last] if previous == last => &member.clients[..member.clients.len() - 1],
@@ -36,8 +34,8 @@ pub fn client_urls(member: &Member) -> &[String] {
     }
 }
 
-/// Returns whether a member may run release 4. One without client URLs has not started yet.
-fn may_be_old(member: &Member) -> bool {
+/// Returns whether the entry of a member lacks the mark. One without client URLs has not started.
+fn is_unmarked(member: &Member) -> bool {
     !member.clients.is_empty() && client_urls(member).len() == member.clients.len()
 }
 
@@ -56,7 +54,7 @@ impl Machine for UniformEtcd {
     fn apply(&mut self, command: Command, time: u64) -> Reply {
         let reply = self.0.apply(command, time);
         let Etcd { store, directory, .. } = &mut self.0;
-        if !store.rewrites.is_empty() && directory.members().any(|(_, it)| may_be_old(it)) {
+        if !store.rewrites.is_empty() && directory.members().any(|(_, it)| is_unmarked(it)) {
             store.rewrites = Rewrites::default();
         }
         reply

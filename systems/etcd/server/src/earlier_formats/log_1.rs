@@ -7,10 +7,6 @@
 //! then begins a segment of format 2. After a crash before that segment exists, it converts the log
 //! again. The conversion adds a record that makes the founders know each other, and refuses a log
 //! without frames.
-//!
-//! A state with a raised alarm ends with a part that release 2 does not know. The version is 2 all
-//! the same: that program refuses such a record and changes nothing, whereas it would take a header
-//! with a higher version for damage and repair it.
 
 use std::path::Path;
 

@@ -3,7 +3,7 @@
 use replica::Machine;
 use store::etcd::Etcd;
 
-use super::source::Source;
+use crate::backup::source::Source;
 
 /// The first bytes of such a backup. The version follows them.
 const MAGIC: &[u8] = b"SYNODBAK";
