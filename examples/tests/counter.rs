@@ -315,6 +315,23 @@ fn the_copy_of_a_founder_starts_only_in_a_copy_of_its_cluster() {
     expect_refusal();
 }
 
+/// Another interface stands for another machine.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_copy_that_advertises_the_address_of_its_original_is_refused() {
+    let cluster = Cluster::new(PROGRAM, 2);
+    assert_eq!(send(&cluster.endpoint(0), "add 1\n"), "1\n");
+    let data = cluster.data().join("copy");
+    copy(&cluster.node_data(0), &data);
+    let mut arguments = cluster.serve_arguments(0);
+    arguments.retain(|it| !it.starts_with("--data"));
+    arguments.push(format!("--data={}", data.display()));
+    arguments.push(format!("--admin=127.0.0.1:{}", free_ports(1)));
+    arguments.extend(["--bind=127.0.0.2".into(), "--peer-bind=127.0.0.2".into()]);
+    let exit = Running::spawn(PROGRAM, &arguments).wait_for_exit();
+    assert!(exit.code == Some(2) && exit.stderr.contains("is a copy of n0"), "{exit}");
+}
+
 #[test]
 fn a_full_member_and_an_absent_learner_do_not_stop_writes() {
     let mut cluster = Cluster::new(PROGRAM, 3);

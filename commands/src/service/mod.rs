@@ -6,6 +6,7 @@
 //! | [`servers`] | the start of a command that runs until it is stopped |
 //! | [`settings`], [`flag_file`], [`config`] | files and variables as flags, and `config check` |
 //! | `repository` | backups in a directory or a bucket, on a schedule, and through pipes |
+//! | [`launch`] | the life of a node, from its place in a cluster to its end |
 //! | [`log`], [`export`] | events and spans |
 //! | [`lifetime`], [`stop`], [`systemd`] | readiness, and requests to stop |
 //! | [`hold`] | the flag that keeps the way back to the previous release open |
@@ -16,6 +17,7 @@ pub mod endpoints;
 pub mod export;
 pub mod flag_file;
 pub mod hold;
+pub mod launch;
 pub mod lifetime;
 pub mod log;
 pub mod membership;

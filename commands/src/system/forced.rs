@@ -1,21 +1,17 @@
-//! `serve --force-new-cluster`: makes the survivor of a lost majority the only member.
-//!
-//! [`Replication::take_over`] decides, and changes the process in memory. A checkpoint replaces
-//! the log in one step. The small files follow, and a start after a crash repeats all of it.
-//!
-//! Because the log is replaced, the machine can skip its counters without a new command or format.
+//! `serve --force-new-cluster`: the flags of a [takeover](startup::take_over).
 
 use std::path::Path;
 
 use clap::Args;
 use model::{NodeId, Process};
-use node::forced::{self, LastUse, refusal};
+use node::forced::{LastUse, refusal};
 use node::{Config, Error, log};
-use replica::joiner::{Place, Takeover};
+use replica::joiner::Place;
 use replica::{Member, TakeoverReport};
+use startup::Force;
 
 use super::definition::Replication;
-use super::join::{PeerClient, save_place};
+use super::place;
 use crate::failure::Failure;
 
 /// The flags with which a node goes on without the other members.
@@ -59,60 +55,21 @@ impl ForceFlags {
         place: &Place,
         config: &Config,
     ) -> Result<TakeoverReport, Failure> {
-        let new = || replication.process(place, &place.members[&place.node], config);
-        let apply = |process: &mut R::Process, record| {
-            process.recover(record);
-            Ok(())
+        let force = Force {
+            new: &|| replication.process(place, &place.members[&place.node], config),
+            apply: |process: &mut R::Process, record| {
+                process.recover(record);
+                Ok(())
+            },
+            decide: &R::take_over,
+            save: &|| place::save(&config.data, place),
+            is_isolated: self.isolated,
         };
-        let (mut process, log) = node::recover(config, new, apply, node::lazy_records, drop)
-            .map_err(|error| fail(refusal(&error.to_string())))?;
-        let is_repeated = !self.isolated && LastUse::load(&config.data).is_flag_left_on();
-        let report = R::take_over(&mut process, is_repeated).map_err(|why| fail(refusal(&why)))?;
-        if let Some(why) = report.decision.obstacle() {
-            return Err(fail(refusal(why)));
-        }
-        if !matches!(report.decision, Takeover::Commit(_)) {
-            return Ok(report);
-        }
-        if !self.isolated {
-            check_others_have_stopped(&report, config)?;
-        }
-        let frames = node::one_per_frame(node::lazy_records(&process));
-        log.begin_checkpoint().write(frames).map_err(|error| fail(Error::Log(error)))?;
-        save_place(&config.data, place)?;
-        let removed = report.former.members().map(|it| it.0).filter(|it| *it != place.node);
-        LastUse::note_takeover(&config.data, removed).map_err(fail)?;
-        Ok(report)
+        startup::take_over(config, &force).map_err(|error| match error {
+            Error::Log(error) => fail(refusal(&error.to_string())),
+            error => fail(error),
+        })
     }
-}
-
-/// Tells the operator what the flag has done.
-pub fn warn(report: &TakeoverReport) {
-    match report.decision {
-        Takeover::Commit(_) => forced::warn_of_takeover(report.last_slot),
-        Takeover::IgnoreIfOthersRun | Takeover::Ignore => forced::warn_of_ignored_flag(),
-        _ => {}
-    }
-    for loss in &report.losses {
-        tracing::warn!(event = "forced", "{loss}");
-    }
-}
-
-/// Refuses to split a cluster that may still work, or that another survivor has taken over.
-fn check_others_have_stopped(report: &TakeoverReport, config: &Config) -> Result<(), Failure> {
-    let client = PeerClient::of(config);
-    for (node, member) in report.former.members().filter(|(node, _)| *node != config.me) {
-        if let Some(applied) = client.progress_of(config.cluster, node, member) {
-            return Err(fail(refusal(&format!(
-                "{node} still runs at {}, and has slot {applied}; this node has slot {}. If a \
-                 majority is lost for good, stop all members, and use the flag only on the one \
-                 with the highest slot",
-                member.peers.join(","),
-                report.last_slot
-            ))));
-        }
-    }
-    Ok(())
 }
 
 fn fail(error: Error) -> Failure {

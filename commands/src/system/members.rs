@@ -13,8 +13,10 @@ use serde_json::json;
 
 use super::addresses::address;
 use super::definition::{Replication, System};
+use super::join::remove_member;
 use super::operator::{Contact, Operator};
 use super::tolerance::{self, Quorum};
+use super::workers::list_workers;
 use crate::failure::Failure;
 use crate::print::{print_line, print_notice};
 
@@ -90,7 +92,7 @@ impl Members {
         if worker_role.is_some() {
             let fail =
                 |why| Failure::new(format!("{} cannot list workers: {why}", contact.address));
-            workers = contact.client.workers(&contact.url).map_err(fail)?;
+            workers = list_workers(&contact.client, &contact.url).map_err(fail)?;
         }
         let mut all = listing.clone();
         all.members.extend(workers.iter().map(|(number, it)| (*number, it.member.clone())));
@@ -174,7 +176,7 @@ impl Members {
         let Contact { address, url, client } = contact;
         loop {
             let result = match *call {
-                MemberCall::Remove(it) if has_leader => client.remove(url, it),
+                MemberCall::Remove(it) if has_leader => remove_member(client, url, it),
                 _ => client.call(url, call),
             };
             match result {

@@ -9,9 +9,8 @@ use node::peers::Question;
 use node::{Config, Detours, Status};
 use replica::{AddressBook, Member};
 use served::Peer;
+use startup::{LOCAL_TIMEOUT, PeerClient};
 use tokio::sync::oneshot;
-
-use super::join::{LOCAL_TIMEOUT, PeerClient};
 
 /// The beginning of the question and of its answer. JSON follows.
 pub(super) const PREFIX: &[u8] = b"addresses ";

@@ -7,10 +7,10 @@ use net::Token;
 use node::Address;
 use node::peers::{Access, LoginSecret};
 use replica::joiner::MemberCall;
+use startup::{CALL_TIMEOUT, PeerClient};
 
 use super::addresses::{PEERS, loopback, peer_url};
 use super::definition::{System, engine};
-use super::join::{CALL_TIMEOUT, PeerClient};
 use super::peer_tls::PeerTls;
 use crate::failure::Failure;
 use crate::file;

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use node::data_folder::set_mark;
 use node::log::has_log;
+use startup::{LOCAL_TIMEOUT, PeerClient};
 
-use super::join::{LOCAL_TIMEOUT, PeerClient};
 use crate::failure::Failure;
 use crate::file;
 

@@ -5,8 +5,8 @@
 use std::path::Path;
 
 use served::Version;
+use startup::{LOCAL_TIMEOUT, PeerClient};
 
-use super::join::{LOCAL_TIMEOUT, PeerClient};
 use crate::failure::Failure;
 
 /// The question for the number of a node's release. Those before 5 answer with an error.

@@ -2,27 +2,22 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::thread;
+use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use node::admin::{self, Admin, Content, Description};
 use node::{Config, Error, Event, Handle, LimitedPort};
-use replica::Member;
-use replica::joiner::Place;
 use served::Exit;
+use startup::{PROTOCOL_QUESTION, PlacedNode};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
-use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::definition::{Replication, System};
-use super::join::PROTOCOL_QUESTION;
 use super::moves::Moves;
 use super::{preset, release, security};
-use crate::service::memory;
-use crate::service::systemd::{Readiness, Systemd};
+use crate::service::launch::StopRequest;
 
 /// The time for which a new connection waits until the node is ready: that of a request.
 const READY_TIMEOUT: Duration = Duration::from_secs(7);
@@ -41,42 +36,37 @@ type NodeOf<S> = Handle<<<S as System>::Replication as Replication>::Process>;
 type StateOf<S> = <<S as System>::Replication as Replication>::State;
 
 /// Everything that a node needs to start.
-pub struct Setup {
-    pub place: Place,
-    pub own: Member,
-    /// The peer URLs of the members that the flags name.
-    pub contacts: Vec<String>,
-    pub config: Config,
+pub struct Setup<'a> {
+    pub node: &'a PlacedNode,
     /// The addresses of the client port, the main one first.
     pub clients: Vec<SocketAddr>,
     pub admin: SocketAddr,
     pub console_password: Option<net::Token>,
     pub max_clients: usize,
-    pub systemd: Systemd,
 }
 
-impl Setup {
+impl Setup<'_> {
     /// Runs the node until it has been asked to stop and has done so, or until it fails.
-    pub fn run<S: System>(self, system: &S, stop: oneshot::Receiver<()>) -> Result<(), Error> {
+    pub fn run<S: System>(
+        self,
+        system: &S,
+        events: Sender<Event>,
+        stop: StopRequest,
+    ) -> Result<(), Error> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let (sender, events) = mpsc::channel();
-        let systemd = self.systemd.clone();
-        let reporter =
-            thread::spawn(move || report(&events, &systemd, S::Replication::NEEDS_LEADER));
-        let served = runtime.map_err(Error::System)?.block_on(self.serve(system, sender, stop));
-        let _ = reporter.join();
-        served
+        runtime.map_err(Error::System)?.block_on(self.serve(system, events, stop))
     }
 
     async fn serve<S: System>(
         self,
         system: &S,
-        events: mpsc::Sender<Event>,
-        stop: oneshot::Receiver<()>,
+        events: Sender<Event>,
+        stop: StopRequest,
     ) -> Result<(), Error> {
-        let Setup { place, own, config, admin, .. } = &self;
+        let PlacedNode { place, own, config, contacts, .. } = self.node;
+        let admin = self.admin;
         let client_port = self.open_client_port()?;
-        let admin_port = LimitedPort::open(*admin, admin::MAX_CONNECTIONS).map_err(|error| {
+        let admin_port = LimitedPort::open(admin, admin::MAX_CONNECTIONS).map_err(|error| {
             Error::Config(format!("cannot open the admin port {admin}: {error}"))
         })?;
         let replication = system.replication();
@@ -86,11 +76,9 @@ impl Setup {
         self.log_ports();
         let (cluster, me, needs_leader) = (place.cluster, place.node, S::Replication::NEEDS_LEADER);
         let description = Description { system: S::NAME, cluster, me, needs_leader };
-        let moves = Moves::new(handle.status(), handle.detours(), config, own, &self.contacts);
+        let moves = Moves::new(handle.status(), handle.detours(), config, own, contacts);
         let stopping = async {
-            // An error means that the sender was dropped, which also requests a stop.
-            let _ = stop.await;
-            self.systemd.report_stopping();
+            stop.await;
             handle.stop();
             std::future::pending().await
         };
@@ -130,13 +118,13 @@ impl Setup {
 
     fn log_ports(&self) {
         let clients = Vec::from_iter(self.clients.iter().map(ToString::to_string));
-        let peer_ports = self.config.listen.iter().filter_map(|url| url.address());
+        let peer_ports = self.node.config.listen.iter().filter_map(|url| url.address());
         let peer_ports = Vec::from_iter(peer_ports.map(ToString::to_string)).join(",");
         tracing::info!(
             event = "listening",
             pid = std::process::id(),
             clients = clients[0],
-            peers = self.own.peers.join(","),
+            peers = self.node.own.peers.join(","),
             peer_ports,
             admin = self.admin.to_string(),
             "listening for clients on {}, for peers on {peer_ports}, and for operators on \
@@ -157,7 +145,7 @@ impl Setup {
             hides_pages: has_page && page.is_none(),
             pages: Vec::from_iter(page),
             password: self.console_password.clone(),
-            config: Some(self.config.clone()),
+            config: Some(self.node.config.clone()),
             ..Content::default()
         };
         system.extend_console(&mut content, node, state);
@@ -239,33 +227,6 @@ async fn answer_questions<S: System>(
                 question.answer(&answer);
             }),
             Some(()) = open.next() => {}
-        }
-    }
-}
-
-/// Logs the events of the node until it stops, and returns free memory between them.
-fn report(events: &Receiver<Event>, systemd: &Systemd, needs_leader: bool) {
-    let mut readiness = Readiness::default();
-    readiness.set_has_leader(!needs_leader);
-    loop {
-        let event = match events.recv_timeout(memory::RELEASE_INTERVAL) {
-            Ok(event) => event,
-            Err(RecvTimeoutError::Timeout) => {
-                memory::release();
-                continue;
-            }
-            Err(RecvTimeoutError::Disconnected) => return,
-        };
-        event.log();
-        match event {
-            Event::Ready => readiness.set_has_state(),
-            Event::Leader { leader, .. } => readiness.set_has_leader(leader.is_some()),
-            _ => {}
-        }
-        if readiness.becomes_ready()
-            && let Err(error) = systemd.report_ready()
-        {
-            tracing::warn!("cannot tell systemd that this node is ready: {error}");
         }
     }
 }

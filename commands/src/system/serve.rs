@@ -1,6 +1,5 @@
 //! `serve`: finds the place of one node in its cluster, and runs the node in this process.
 
-use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,29 +10,27 @@ use model::{NodeId, NodeSet};
 use node::log::{LogError, has_log};
 use node::tls::Credentials;
 use node::{Address, Config, Error, Gate, Protocol};
+use replica::TakeoverReport;
 use replica::joiner::{Intent, Place, Settings};
-use replica::{Member, TakeoverReport};
-use served::Exit;
+use startup::{PeerClient, PlacedNode};
 
 use super::addresses::{ADMIN, Addresses, address, loopback, peer_url};
-use super::copies::{check_is_no_copy, note_address};
 use super::definition::{Replication, System, engine};
-use super::forced::{self, ForceFlags};
+use super::forced::ForceFlags;
 use super::interfaces::{BindFlags, Interfaces};
-use super::join::PeerClient;
 use super::node_flags::NodeFlags;
 use super::offered::{Offered, RoleFlag};
+use super::place::{self, PlaceFile};
 use super::running::Setup;
-use super::workers::check_has_no_worker;
+use super::workers::{check_has_no_worker, find_worker_place};
 use super::{preset, release};
 use crate::cluster::cluster_file;
 use crate::failure::Failure;
 use crate::file;
-use crate::service::log::{Log, LogFlags};
+use crate::service::launch::{self, End, Launch};
+use crate::service::log::LogFlags;
 use crate::service::membership::{parse_cluster, start_again};
-use crate::service::stop::watch_for_stop;
-use crate::service::systemd::Systemd;
-use crate::service::{export, memory, preflight};
+use crate::service::{memory, preflight};
 
 /// The time for which a node that joins asks its contacts again: a few elections.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -138,50 +135,45 @@ impl<S: System> Serve<S> {
         let mut config = self.config(&place, &interfaces)?;
         config.tls = tls.clone();
         config.timing = timing;
-        let member = own.member(tls.is_some());
-        if takeover.is_none() {
-            check_is_no_copy(&place, &member, &contacts, &config)?;
-        }
-        note_address(&member, &config);
+        let mut member = own.member(tls.is_some());
+        member.name = self.name.clone().unwrap_or(member.name);
         let me = place.node;
-        let exporter = export::start(self.flags.export.settings(S::NAME, me))?;
-        let log = Log::start(me, &self.log, outputs);
-        takeover.inspect(forced::warn);
-        memory::use_small_pages();
+        let node = PlacedNode { config, place, own: member, contacts, has_current_addresses: true };
         let mut warnings = interfaces.warnings;
         warnings.extend(node::private::warning(&self.data));
         warnings.extend(tls.as_ref().and_then(|it| it.warning()));
         warnings.extend(moved_port);
-        self.warn_of_settings(warnings);
+        warnings.extend(self.setting_warnings());
+        let launch = Launch {
+            node: &node,
+            is_forced: takeover.is_some(),
+            can_rejoin: !self.rejoin.is_empty(),
+            needs_leader: S::Replication::NEEDS_LEADER,
+            spans: self.flags.export.settings(S::NAME, me),
+            log: &self.log,
+            outputs,
+            warnings,
+            with_parent: self.with_parent,
+        };
         let setup = Setup {
-            own: Member { name: self.name.clone().unwrap_or(member.name), ..member },
+            node: &node,
             clients: interfaces.clients,
             admin,
             console_password: self.flags.security.secrets().console_password.clone(),
             max_clients: self.flags.max_clients() as usize,
-            systemd: Systemd::from_environment(self.with_parent),
-            contacts,
-            place,
-            config,
         };
-        let Serve { flags: NodeFlags { system, .. }, with_parent, .. } = &self;
-        let served = setup.run(system, watch_for_stop(*with_parent)?);
-        let joins_again = served.as_ref().is_err_and(has_lost_data) && !self.rejoin.is_empty();
-        match &served {
-            Err(error @ Error::Exit(Exit::Removed)) => tracing::warn!(event = "removed", "{error}"),
-            Err(error) if joins_again => tracing::warn!("{error}. This node joins again"),
-            _ => {}
-        }
-        drop(exporter);
-        log.finish();
-        match served {
-            // A service manager must not start a removed node again.
-            Ok(()) | Err(Error::Exit(Exit::Removed)) => Ok(()),
-            Err(_) if joins_again => {
+        memory::use_small_pages();
+        let end = launch.run(|events, stop| {
+            takeover.inspect(startup::warn_of_takeover);
+            setup.run(&self.flags.system, events, stop)
+        })?;
+        match end {
+            End::Stopped => Ok(()),
+            End::MustRejoin => {
                 self.find_place(Intent::JoinAgain, &own, tls.as_ref())?;
                 Err(start_again())
             }
-            Err(error) => Err(self.explain(me, &error)),
+            End::Failed(error) => Err(launch::failure(&error, self.explain(me, &error))),
         }
     }
 
@@ -265,18 +257,14 @@ impl<S: System> Serve<S> {
         Ok(S::SHARED_PORT.filter(|(port, _)| defaults.contains(port) && !self.with_parent))
     }
 
-    /// Logs the settings that may be mistakes. `up` reports open peer ports once for all its nodes.
-    fn warn_of_settings(&self, known: Vec<String>) {
+    /// Returns the settings that may be mistakes. `up` reports open peer ports once for all nodes.
+    fn setting_warnings(&self) -> Vec<String> {
         let NodeFlags { system, tls, security, .. } = &self.flags;
-        self.flags.hold.log();
-        for text in known.into_iter().chain(system.setting_warnings()) {
-            tracing::warn!(event = "setting", "{text}");
+        let mut warnings = system.setting_warnings();
+        if !self.with_parent {
+            warnings.extend(security.warning(system, tls).map(String::from));
         }
-        if let Some(text) = security.warning(system, tls)
-            && !self.with_parent
-        {
-            tracing::warn!(event = "setting", "{text}");
-        }
+        warnings
     }
 
     /// Checks all flags and the files that they name. Returns what the node would do.
@@ -316,34 +304,31 @@ impl<S: System> Serve<S> {
     }
 
     /// Says why a node has stopped, and what its operator can do.
-    fn explain(&self, me: NodeId, error: &Error) -> Failure {
+    fn explain(&self, me: NodeId, error: &Error) -> String {
         let damaged = if let Error::Log(log) = error { log.damaged_file() } else { None };
         match (error, damaged) {
-            (_, Some(file)) if self.role.role.is_some() => Failure::damaged(format!(
+            (_, Some(file)) if self.role.role.is_some() => format!(
                 "{me}: {} is damaged or missing. Start this node again with an empty directory. It \
                  then joins under a new number",
                 file.display()
-            )),
-            (_, Some(file)) if !S::Replication::NEEDS_LEADER => Failure::damaged(format!(
+            ),
+            (_, Some(file)) if !S::Replication::NEEDS_LEADER => format!(
                 "{me}: {} is damaged or missing. Move the directory away, and start this node \
                  again with an empty one. It then fetches its data from the other nodes",
                 file.display()
-            )),
-            (_, Some(_)) => Failure::damaged(format!(
+            ),
+            (_, Some(_)) => format!(
                 "{me}: {error}. An older copy of the file would forget them too. If a majority \
                  of the nodes runs, add --rejoin with their peer addresses: this node then \
                  sets its files aside, and gets all data as a new member"
-            )),
-            (Error::Exit(Exit::FoundedTwice { .. } | Exit::LostData { .. }), _) => {
-                Failure::damaged(format!("{me}: {error}"))
-            }
-            (Error::Log(LogError::WrongOwner { found, expected, .. }), _) => Failure::new(format!(
-                "{} has the data of {found}, but this is {expected}. A founder starts again \
-                     with the same list of founders, also after the members have changed. A \
-                     further node starts with --join",
+            ),
+            (Error::Log(LogError::WrongOwner { found, expected, .. }), _) => format!(
+                "{} has the data of {found}, but this is {expected}. A founder starts again with \
+                 the same list of founders, also after the members have changed. A further node \
+                 starts with --join",
                 self.data.display()
-            )),
-            _ => Failure::new(format!("{me}: {error}")),
+            ),
+            _ => format!("{me}: {error}"),
         }
     }
 
@@ -466,19 +451,18 @@ impl<S: System> Serve<S> {
         own: &Addresses,
         tls: Option<&Arc<Credentials>>,
     ) -> Result<Place, Failure> {
+        let client = self.peer_client(tls);
         if self.role.role.is_some() {
-            return self
-                .peer_client(tls)
-                .find_worker_place(&self.data, &self.contacts(tls.is_some()));
+            return find_worker_place(&client, &self.data, &self.contacts(tls.is_some()));
         }
         let url = |address| peer_url(address, tls.is_some());
         let settings = Settings {
             rejoin: self.rejoin.iter().map(url).collect(),
             patience: PATIENCE,
-            random: RandomState::new().hash_one(std::process::id()),
             ..Settings::new(url(&own.peers), intent)
         };
-        self.peer_client(tls).find_place(&self.data, settings, self.learner, S::own_files())
+        let file = PlaceFile { is_learner: self.learner, own_files: S::own_files() };
+        place::find(&self.data, settings, &file, &client)
     }
 
     fn config(&self, place: &Place, interfaces: &Interfaces) -> Result<Config, Failure> {
@@ -498,12 +482,6 @@ impl<S: System> Serve<S> {
         config.gate = self.disk_gate.as_deref().map(open).transpose()?.map(Arc::new);
         Ok(config)
     }
-}
-
-/// Returns whether the node can only go on as a new member, which gets everything from the others.
-fn has_lost_data(error: &Error) -> bool {
-    matches!(error, Error::Exit(Exit::LostData { .. }))
-        || matches!(error, Error::Log(log) if log.damaged_file().is_some())
 }
 
 fn route(text: &str) -> Result<(String, SocketAddr), String> {

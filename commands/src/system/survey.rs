@@ -6,8 +6,7 @@ use std::time::Duration;
 use model::NodeId;
 use node::{Config, Handle};
 use served::Served;
-
-use super::join::PeerClient;
+use startup::PeerClient;
 
 /// The time limit of each answer. A node gives it without asking others.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -13,8 +13,9 @@ use replica::workers::{
 use replica::{Operation, ReplicatedCommand, ReplicatedQuery, ReplicatedReply};
 use serde::{Deserialize, Serialize};
 use served::Served;
+use startup::{CALL_TIMEOUT, PeerClient};
 
-use super::join::{CALL_TIMEOUT, OperationOf, PeerClient, answer_member_question};
+use super::join::{OperationOf, answer_member_question};
 use crate::failure::Failure;
 use crate::file;
 
@@ -107,78 +108,78 @@ pub(super) fn check_has_no_worker(data: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-impl PeerClient {
-    /// Returns the place of the worker with this data directory, which then remembers it. A worker
-    /// that has its number needs no answer of its contacts.
-    pub(super) fn find_worker_place(
-        &self,
-        data: &Path,
-        contacts: &[String],
-    ) -> Result<Place, Failure> {
-        let _lock = log::lock(data).map_err(|error| Failure::new(error.to_string()))?;
-        let Some(mut place) = read_place(data)? else {
-            if log::has_log(data) {
-                let why = "it belongs to a full member. Remove that member, and start the \
-                           worker with an empty directory";
-                return Err(file::fail(data, why));
-            }
-            let place = self.ask_for_number(contacts)?;
-            return save_place(data, &place).map(|()| place).map_err(|it| file::fail(data, it));
+/// Returns the place of the worker with this data directory, which then remembers it. A worker
+/// that has its number needs no answer of its contacts.
+pub(super) fn find_worker_place(
+    client: &PeerClient,
+    data: &Path,
+    contacts: &[String],
+) -> Result<Place, Failure> {
+    let _lock = log::lock(data).map_err(|error| Failure::new(error.to_string()))?;
+    let Some(mut place) = read_place(data)? else {
+        if log::has_log(data) {
+            let why = "it belongs to a full member. Remove that member, and start the \
+                       worker with an empty directory";
+            return Err(file::fail(data, why));
+        }
+        let place = ask_for_number(client, contacts)?;
+        return save_place(data, &place).map(|()| place).map_err(|it| file::fail(data, it));
+    };
+    // All members that it knows may have been replaced since.
+    let members = contacts.iter().find_map(|url| client.members_at(place.cluster, url));
+    if let Some(members) = members.filter(|it| !it.is_empty() && *it != place.members) {
+        place.members = members;
+        _ = save_place(data, &place); // A worker must start on a full disk too.
+    }
+    Ok(place)
+}
+
+/// Returns all workers, as the node with this peer URL lists them.
+pub(super) fn list_workers(
+    client: &PeerClient,
+    url: &str,
+) -> Result<Vec<(NodeId, Registration)>, String> {
+    // A system without workers answers something else.
+    let knows_workers = client.exchange(url, PROBE, CALL_TIMEOUT).is_ok_and(|it| it == PROBE);
+    let mut workers = Vec::new();
+    let mut next = knows_workers.then_some(NodeId(0));
+    while let Some(first) = next {
+        let question = format!("{PAGE}{}", first.0);
+        let Answer::Page(page, after) = ask_about_workers(client, url, question.as_bytes())? else {
+            return Err("its answer has no workers".into());
         };
-        // All members that it knows may have been replaced since.
-        let members = contacts.iter().find_map(|url| self.members_at(place.cluster, url));
-        if let Some(members) = members.filter(|it| !it.is_empty() && *it != place.members) {
-            place.members = members;
-            _ = save_place(data, &place); // A worker must start on a full disk too.
-        }
-        Ok(place)
+        workers.extend(page);
+        next = after.filter(|after| *after > first);
     }
+    Ok(workers)
+}
 
-    /// Returns all workers, as the node with this peer URL lists them.
-    pub(super) fn workers(&self, url: &str) -> Result<Vec<(NodeId, Registration)>, String> {
-        // A system without workers answers something else.
-        let knows_workers = self.exchange(url, PROBE, CALL_TIMEOUT).is_ok_and(|it| it == PROBE);
-        let mut workers = Vec::new();
-        let mut next = knows_workers.then_some(NodeId(0));
-        while let Some(first) = next {
-            let question = format!("{PAGE}{}", first.0);
-            let Answer::Page(page, after) = self.ask_about_workers(url, question.as_bytes())?
-            else {
-                return Err("its answer has no workers".into());
-            };
-            workers.extend(page);
-            next = after.filter(|after| *after > first);
-        }
-        Ok(workers)
-    }
-
-    fn ask_for_number(&self, contacts: &[String]) -> Result<Place, Failure> {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            let mut failures = Vec::new();
-            for url in contacts {
-                match self.ask_about_workers(url, NUMBER) {
-                    Ok(Answer::Numbered(place)) if is_worker(place.node) => return Ok(place),
-                    Ok(_) => failures.push(format!("{url}: its answer has no number")),
-                    Err(why) => failures.push(format!("{url}: {why}")),
-                }
+fn ask_for_number(client: &PeerClient, contacts: &[String]) -> Result<Place, Failure> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let mut failures = Vec::new();
+        for url in contacts {
+            match ask_about_workers(client, url, NUMBER) {
+                Ok(Answer::Numbered(place)) if is_worker(place.node) => return Ok(place),
+                Ok(_) => failures.push(format!("{url}: its answer has no number")),
+                Err(why) => failures.push(format!("{url}: {why}")),
             }
-            if Instant::now() >= deadline {
-                return Err(Failure::new(format!(
-                    "cannot join the cluster: {}. Check that these are the peer addresses of \
-                     full members",
-                    failures.join("; ")
-                )));
-            }
-            thread::park_timeout(RETRY_PAUSE);
         }
+        if Instant::now() >= deadline {
+            return Err(Failure::new(format!(
+                "cannot join the cluster: {}. Check that these are the peer addresses of \
+                 full members",
+                failures.join("; ")
+            )));
+        }
+        thread::park_timeout(RETRY_PAUSE);
     }
+}
 
-    fn ask_about_workers(&self, url: &str, question: &[u8]) -> Result<Answer, String> {
-        match serde_json::from_slice(&self.exchange(url, question, CALL_TIMEOUT)?) {
-            Ok(Answer::Failed(why)) => Err(why),
-            answer => answer.map_err(|error| format!("its answer is invalid: {error}")),
-        }
+fn ask_about_workers(client: &PeerClient, url: &str, question: &[u8]) -> Result<Answer, String> {
+    match serde_json::from_slice(&client.exchange(url, question, CALL_TIMEOUT)?) {
+        Ok(Answer::Failed(why)) => Err(why),
+        answer => answer.map_err(|error| format!("its answer is invalid: {error}")),
     }
 }
 

@@ -6,8 +6,10 @@ use std::slice;
 
 use clap::{Args, ValueEnum};
 use commands::failure::Failure;
-use replica::joiner::Intent;
-use server::{Addresses, Applicant, ClaimError, Config, JoinVia, Place, PlaceError};
+use model::NodeId;
+use node::Address;
+use replica::joiner::{Intent, Place};
+use server::Config;
 
 use crate::discovery::Discovery;
 use crate::founders::{Founders, NodeList};
@@ -31,59 +33,38 @@ enum ClusterState {
 }
 
 impl Bootstrap {
-    /// Returns the configuration of a node that starts, and makes its folder remember its place.
-    /// `via` are the members through which it joins again if it has lost its data.
-    pub fn start(
-        &self,
-        named: &Named,
-        own: Addresses,
-        config: Config,
-        via: &JoinVia,
-    ) -> Result<Config, Failure> {
+    /// Returns how a node that starts is to find its place. Peers reach it at `own`.
+    pub fn intent(&self, named: &Named, own: &Address, config: &Config) -> Result<Intent, Failure> {
         let founders = &named.founders;
         // A node with data reads neither its flags for a first start nor DNS.
-        let intent = match server::has_data(&config.data) {
-            true => Intent::Given(place_in_folder(founders, &own, &config)?.into()),
-            false => {
-                self.check_sources(founders)?;
-                let list = match self.discovery.domain() {
-                    Some(domain) => self.discovery.list(domain, &own.peers, &config.tls)?,
-                    None => checked_list(named, &own, &config)?,
-                };
-                self.intent(founders, &list, &config.data)?
-            }
-        };
-        let place = Applicant::new(&config, &own, via).find_place(intent).map_err(refuse)?;
-        Ok(place.configure(Some(&founders.name), own, config))
-    }
-
-    /// Checks the flags as [`Bootstrap::start`] does, but writes nothing and asks no other node.
-    /// The configuration has only this node, unless the flags or the folder name the others.
-    pub fn check(&self, named: &Named, own: Addresses, config: Config) -> Result<Config, Failure> {
-        let founders = &named.founders;
-        let alone = |own, config: Config| {
-            let names = [(config.me, founders.name.clone())].into();
-            Config { members: [(config.me, own)].into(), names, ..config }
-        };
         if server::has_data(&config.data) {
-            return Ok(match Place::load(&config.data).map_err(fail)? {
-                Some(place) => place.configure(Some(&founders.name), own, config),
-                None => alone(own, config),
-            });
+            return place_in_folder(founders, own, config).map(Intent::Given);
         }
         self.check_sources(founders)?;
-        if self.discovery.domain().is_some() {
-            return Ok(alone(own, config));
+        let list = match self.discovery.domain() {
+            Some(domain) => self.discovery.list(domain, own, &config.tls)?,
+            None => checked_list(named, own, config)?,
+        };
+        self.first_intent(founders, &list, &config.data)
+    }
+
+    /// Checks the flags as [`Bootstrap::intent`] does, but writes nothing and asks no other node.
+    /// The place has only this node, unless the flags or the folder name the others.
+    pub fn check(&self, named: &Named, own: &Address, config: &Config) -> Result<Place, Failure> {
+        let alone = Place::founder(0, NodeId(0), vec![config.own()]);
+        if server::has_data(&config.data) {
+            return Ok(server::load_place(&config.data).map_err(fail)?.unwrap_or(alone));
         }
-        let list = checked_list(named, &own, &config)?;
-        match self.initial_cluster_state {
-            ClusterState::New => founders.configure(own, config),
-            ClusterState::Existing => {
-                let intent = self.intent(founders, &list, &config.data)?;
-                let via = JoinVia { members: Vec::new(), user: None };
-                Applicant::new(&config, &own, &via).check(intent).map_err(refuse)?;
-                Ok(alone(own, config))
-            }
+        self.check_sources(&named.founders)?;
+        if self.discovery.domain().is_some() {
+            return Ok(alone);
+        }
+        match self.intent(named, own, config)? {
+            Intent::Found { place, .. } => Ok(place),
+            intent => match server::check_intent(config, intent) {
+                Ok(()) => Ok(alone),
+                Err(refusal) => Err(Failure::new(server::explain_refusal(&refusal, config))),
+            },
         }
     }
 
@@ -115,21 +96,24 @@ impl Bootstrap {
     }
 
     /// Returns the flags with which `synod restore` prepares the folder of this node.
-    pub fn restore_flags(&self, named: &Named, own: &Addresses) -> String {
+    pub fn restore_flags(&self, named: &Named, own: &Address) -> String {
         if self.discovery.domain().is_some() {
             return "--name NAME --initial-cluster NAME=PEER_URL,...".into();
         }
         let advertised = named.advertised_peers().first().map(ToString::to_string);
-        named.founders.to_flags(&advertised.unwrap_or_else(|| format!("http://{}", own.peers)))
+        named.founders.to_flags(&advertised.unwrap_or_else(|| format!("http://{own}")))
     }
 
     /// Returns what the flags for a first start ask of the node with this list and this folder.
-    fn intent(&self, founders: &Founders, list: &NodeList, data: &Path) -> Result<Intent, Failure> {
+    fn first_intent(
+        &self,
+        founders: &Founders,
+        list: &NodeList,
+        data: &Path,
+    ) -> Result<Intent, Failure> {
         let (own, others) = list.own_and_other_urls();
         Ok(match self.initial_cluster_state {
-            ClusterState::New => {
-                Intent::Found { place: founders.place(list, data)?.into(), own, others }
-            }
+            ClusterState::New => Intent::Found { place: founders.place(list, data)?, own, others },
             ClusterState::Existing => Intent::Claim { own, others },
         })
     }
@@ -143,9 +127,9 @@ impl Bootstrap {
 }
 
 /// Returns the nodes in the flags, unless they contradict what this node advertises.
-fn checked_list(named: &Named, own: &Addresses, config: &Config) -> Result<NodeList, Failure> {
+fn checked_list(named: &Named, own: &Address, config: &Config) -> Result<NodeList, Failure> {
     let advertised = match named.advertised_peers() {
-        [] => vec![own.peers.clone()],
+        [] => vec![own.clone()],
         given => named::addresses(given),
     };
     let list = named.founders.list(&advertised, &config.tls)?;
@@ -154,32 +138,20 @@ fn checked_list(named: &Named, own: &Addresses, config: &Config) -> Result<NodeL
 }
 
 /// Returns the place of a node with data.
-fn place_in_folder(
-    founders: &Founders,
-    own: &Addresses,
-    config: &Config,
-) -> Result<Place, Failure> {
+fn place_in_folder(founders: &Founders, own: &Address, config: &Config) -> Result<Place, Failure> {
     let data = &config.data;
-    let by_flags =
-        || founders.place(&founders.list(slice::from_ref(&own.peers), &config.tls)?, data);
-    if let Some(place) = Place::load(data).map_err(fail)? {
+    if let Some(place) = server::load_place(data).map_err(fail)? {
         return Ok(place);
     }
-    // An earlier version has written the folder.
-    let unchanged = by_flags().ok().filter(|place| place.fits_log(data));
+    // A folder of the earliest format has no file for its place.
+    let by_flags = || founders.listed_place(slice::from_ref(own), &config.tls, data);
+    let unchanged = by_flags().ok().filter(|place| server::fits_log(place, data));
     match unchanged.or_else(|| server::place_in_log(data)) {
-        Some(place) => place.save(data).map(|()| place).map_err(fail),
+        Some(place) => server::save_place(data, &place).map(|()| place).map_err(fail),
         None => by_flags(), // Recovery says whose log this is.
     }
 }
 
-fn refuse(error: PlaceError) -> Failure {
-    match error {
-        PlaceError::Claim(ClaimError::HasStarted { .. }) => Failure::damaged(error.to_string()),
-        _ => Failure::new(error.to_string()),
-    }
-}
-
-fn fail(error: server::Error) -> Failure {
+fn fail(error: node::Error) -> Failure {
     Failure::new(error.to_string())
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
-use std::slice;
 
 use clap::Args;
 use commands::failure::Failure;
@@ -11,7 +10,8 @@ use model::{Fingerprint, NodeId, NodeSet};
 use node::log::quoted;
 use node::tls::Tls;
 use node::{Address, Url};
-use server::{Addresses, Config, Place};
+use replica::Member;
+use replica::joiner::Place;
 
 /// The name of a node without `--name`.
 const DEFAULT_NAME: &str = "default";
@@ -123,21 +123,17 @@ impl Founders {
         };
         let me = list.nodes.keys().take_while(|name| **name != list.own).count();
         let texts = |urls: &[PeerUrl]| urls.iter().map(|url| url.text.clone()).collect();
-        let founders = list.nodes.iter().map(|(name, urls)| (name.clone(), texts(urls)));
-        Ok(Place::founder(cluster, NodeId(me as u16), founders.collect()))
+        let founder = |(name, urls): (&String, &Vec<PeerUrl>)| Member {
+            name: name.clone(),
+            peers: texts(urls),
+            ..Member::default()
+        };
+        Ok(Place::founder(cluster, NodeId(me as u16), list.nodes.iter().map(founder).collect()))
     }
 
-    /// Returns the configuration of a node that founds the cluster.
-    pub fn configure(&self, own: Addresses, config: Config) -> Result<Config, Failure> {
-        let place =
-            self.place(&self.list(slice::from_ref(&own.peers), &config.tls)?, &config.data)?;
-        Ok(place.configure(Some(&self.name), own, config))
-    }
-
-    /// Returns the place of this node, if the flags list it.
-    pub fn listed_place(&self, data: &Path) -> Result<Option<Place>, Failure> {
-        let Some(own) = self.own_url() else { return Ok(None) };
-        self.place(&self.list(&[own], &Tls::default())?, data).map(Some)
+    /// Returns the place of this node among the founders in the flags, or alone at `own`.
+    pub fn listed_place(&self, own: &[Address], tls: &Tls, data: &Path) -> Result<Place, Failure> {
+        self.place(&self.list(own, tls)?, data)
     }
 }
 

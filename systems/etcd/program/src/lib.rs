@@ -29,7 +29,6 @@ mod named;
 mod program;
 #[cfg(feature = "quorum")]
 mod quorum;
-mod rejoin;
 mod restore;
 mod serve;
 mod settings;

@@ -32,7 +32,7 @@ pub struct Migrate {
 impl Migrate {
     /// Fetches a backup, and restores it.
     pub fn run(self) -> Result<(), Failure> {
-        let fail = |error: server::Error| Failure::new(error.to_string());
+        let fail = |error: node::Error| Failure::new(error.to_string());
         let tls = self.login.tls.load()?;
         self.target.check(Origin::IdleCluster)?;
         let urls = self.url.or(self.endpoints).expect("The parser demands one of them.");

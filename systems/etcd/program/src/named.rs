@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use node::{Address, Location, Url};
-use server::{Addresses, Listen, Urls};
+use server::{Addresses, Urls};
 
 use crate::founders::Founders;
 
@@ -71,7 +71,7 @@ pub fn port(text: &str) -> Result<Url, String> {
 }
 
 /// Returns an address on this machine.
-pub fn local(port: u16) -> Address {
+fn local(port: u16) -> Address {
     Address { host: "localhost".into(), port }
 }
 
@@ -93,22 +93,6 @@ impl Named {
         Addresses {
             clients: clients.unwrap_or_else(|| local(2379)),
             peers: peers.unwrap_or_else(|| local(2380)),
-        }
-    }
-
-    /// Returns where this node listens, if that was given.
-    pub fn listen(&self) -> Listen {
-        let ports =
-            |urls: &[Url]| urls.iter().filter_map(Url::address).map(Address::listen).collect();
-        let sockets = self.listen_client_urls.iter().filter_map(|url| match &url.location {
-            Location::Port(_) => None,
-            Location::Socket(file) => Some(file.clone()),
-        });
-        Listen {
-            clients: ports(&self.listen_client_urls),
-            sockets: sockets.collect(),
-            metrics: ports(&self.listen_metrics_urls),
-            peers: first_port(&self.listen_peer_urls).map(|address| address.listen()),
         }
     }
 

@@ -9,14 +9,15 @@ use commands::failure::Failure;
 use commands::name::command;
 use commands::print::print_notice;
 use commands::service::membership::parse_cluster;
-use model::NodeId;
+use model::{Fingerprint, NodeId};
 use node::Url;
 use node::log::quoted;
-use server::{Addresses, Backup, Config, Founder, HashCheck, NewFolder, Place, StoreOrder};
+use node::tls::Tls;
+use replica::joiner::Place;
+use server::{Backup, Founder, HashCheck, NewFolder, StoreOrder};
 
 use crate::data_folder::{open_cluster_file, up_flags};
 use crate::founders::Founders;
-use crate::named::local;
 
 /// The maximum number of nodes, with the type that clap expects.
 const MAX_NODES: i64 = children::MAX_NODES as i64;
@@ -219,23 +220,31 @@ impl Target {
             let (numbers, founders) = (self.node.map(NodeId).zip(self.cluster), self.nodes.into());
             return Ok(numbers.map(|(node, cluster)| Founder { node, cluster, founders, order }));
         }
-        let unused = Addresses { clients: local(0), peers: local(0) };
-        let empty = Config::new(self.data.clone());
-        let Config { me, cluster, members, .. } = self.founders.configure(unused, empty)?;
-        Ok(Some(Founder { node: me, cluster, founders: members.len(), order }))
+        let Place { node, cluster, members, .. } = self.listed_place()?;
+        Ok(Some(Founder { node, cluster, founders: members.len(), order }))
+    }
+
+    fn listed_place(&self) -> Result<Place, Failure> {
+        self.founders.listed_place(&[], &Tls::default(), &self.data)
     }
 
     fn restore_node(&self, backup: &Backup, founder: Founder) -> Result<String, Failure> {
-        let place = self.founders.listed_place(&self.data)?.filter(|_| self.node.is_none());
-        let place = place.map(|place| place.restored_from(backup.digest()));
-        let cluster = place.as_ref().map_or(founder.cluster, Place::cluster);
+        let mut place = if self.node.is_none() { Some(self.listed_place()?) } else { None };
+        // Founders with different backups must be in different clusters. In the same one, they
+        // would agree on a log and apply it to different states.
+        if let Some(place) = &mut place
+            && !place.is_sole_founder()
+        {
+            place.cluster = Fingerprint::of(&(place.cluster, backup.digest()));
+        }
+        let cluster = place.as_ref().map_or(founder.cluster, |place| place.cluster);
         let founder = Founder { cluster, ..founder };
         let folder = NewFolder::begin(&self.data).map_err(fail)?;
         let wal = self.wal().map(NewFolder::begin).transpose().map_err(fail)?;
         folder.fill(backup, wal.as_ref(), founder).map_err(fail)?;
         wal.into_iter().chain([folder]).try_for_each(NewFolder::finish).map_err(fail)?;
         // The flags of the first start cannot tell the number of the cluster.
-        place.iter().try_for_each(|place| place.save(&self.data)).map_err(fail)?;
+        place.iter().try_for_each(|place| server::save_place(&self.data, place)).map_err(fail)?;
         let (data, Founder { node, founders, .. }) = (self.data.display(), founder);
         Ok(format!("{data} is ready for {node} of a cluster of {founders} nodes."))
     }

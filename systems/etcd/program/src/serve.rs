@@ -2,24 +2,21 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::mpsc;
-use std::thread;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args};
 use commands::failure::Failure;
-use commands::service::export;
 use commands::service::hold::HoldFlag;
-use commands::service::log::{Log, LogFlags};
-use commands::service::membership::parse_cluster;
-use commands::service::memory;
+use commands::service::launch::{self, End, Launch};
+use commands::service::log::{LogFlags, Outputs};
+use commands::service::membership::{parse_cluster, start_again};
 use commands::service::peer_token::PeerTokenFlags;
-use commands::service::preflight;
-use commands::service::stop::watch_for_stop;
-use commands::service::systemd::{Readiness, Systemd};
+use commands::service::{memory, open_files, preflight};
 use model::NodeId;
-use node::{Address, Url};
-use server::{Addresses, Config, JoinVia, NodeEvent, NodeKeys, StoreOrder};
+use node::{Address, Error, Gate, Url};
+use replica::joiner::{Intent, Place, Refusal};
+use server::{Addresses, Config, JoinVia, NodeKeys, StoreOrder};
+use startup::{PlaceError, PlacedNode};
 
 use crate::auth_flags::AuthFlags;
 use crate::bootstrap::Bootstrap;
@@ -27,7 +24,6 @@ use crate::byzantine_flags::ByzantineFlags;
 use crate::export_flags::TracingFlags;
 use crate::limits::LimitFlags;
 use crate::named::{self, MemberUrls, Named};
-use crate::rejoin::{self, has_lost_data};
 use crate::tls::TlsFlags;
 use crate::transport::{Others, Transport};
 use crate::tuning::Tuning;
@@ -115,114 +111,143 @@ pub struct Serve {
 impl Serve {
     /// Runs the node until it is asked to stop. It logs the warnings about its settings first.
     pub fn run(self, mut warnings: Vec<String>) -> Result<(), Failure> {
-        let (transport, usual) = self.settings(&mut warnings)?;
-        self.check_folder(&usual)?;
+        let (transport, mut config) = self.settings(&mut warnings)?;
+        self.check_folder(&config)?;
         if !(self.join.is_empty() && self.rejoin.is_empty()) {
             // A join changes the members, and uses up a number.
-            usual.urls.ports().try_for_each(preflight::check_port_is_free)?;
+            config.urls.ports().try_for_each(preflight::check_port_is_free)?;
         }
-        commands::service::open_files::raise();
-        let followed = server::follow_moved_segments(&usual);
-        followed.map_err(|error| Failure::new(error.to_string()))?;
-        if !node::log::exists(&self.data()).unwrap_or(false) {
+        open_files::raise();
+        server::follow_moved_segments(&config).map_err(|error| self.fail(&error))?;
+        if !node::log::exists(&config.data).unwrap_or(false) {
             memory::use_small_pages(); // There is no store to load.
         }
-        let (sender, events) = mpsc::channel();
-        let (with_parent, log_flags, order) = (self.with_parent, self.log.clone(), self.order);
-        let hold = self.hold;
-        let mut outputs = log_flags.open()?;
-        let via = JoinVia { members: named::addresses(&self.rejoin), user: self.join_user.clone() };
+        let mut outputs = self.log.open()?;
+        config.tls = transport.load()?;
+        config.place = self.find_place(&config, self.intent(&config)?)?;
+        let open = |path| Gate::open(path).map_err(|error| commands::file::fail(path, error));
+        config.disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
+
+        let me = config.me();
         let mut spans = self.tracing.settings()?;
-        let config = self.config(Config { tls: transport.load()?, ..usual }, Some(&via))?;
-        let (me, own) = (config.me, config.clone());
-        spans
-            .iter_mut()
-            .filter(|it| it.instance.is_empty())
-            .for_each(|it| it.instance = me.to_string());
-        let exporter = export::start(spans)?;
-        if !log_flags.is_json() && config.names.len() > 1 {
-            let names = config.names.iter().map(|(node, name)| format!("{node} is {name}"));
-            let names = names.collect::<Vec<_>>().join(", ");
-            outputs.write_line(format!("In these messages, {names}."));
+        if let Some(spans) = spans.as_mut().filter(|spans| spans.instance.is_empty()) {
+            spans.instance = me.to_string();
         }
-        let log = Log::start(me, &log_flags, outputs);
-        hold.log();
-        warnings.iter().for_each(|warning| tracing::warn!(event = "setting", "{warning}"));
-        let systemd = Systemd::from_environment(with_parent);
-        let manager = systemd.clone();
-        let reporter = thread::spawn(move || report(&events, &manager));
-        let stop = watch_for_stop(with_parent)?;
-        let served = server::serve(config, sender, async {
-            // An error means that the sender was dropped, which also requests a stop.
-            let _ = stop.await;
-            systemd.report_stopping();
-        });
-        let _ = reporter.join();
-        // A service manager must not start a removed node again.
-        let served = served.or_else(|error| {
-            let server::Error::Removed = error else { return Err(error) };
-            tracing::warn!(event = "removed", "{error}");
-            Ok(())
-        });
-        let lost_data = served.as_ref().err().filter(|error| has_lost_data(error));
-        let joins_again = lost_data.filter(|_| !via.members.is_empty());
-        if let Some(error) = joins_again {
-            tracing::warn!("{error}. This node joins again as a new member");
+        self.write_names(&config, &mut outputs);
+        let launch = Launch {
+            node: &PlacedNode {
+                config: config.of_node(),
+                place: config.place.clone(),
+                own: config.own(),
+                contacts: server::saved_peer_urls(&config.data),
+                has_current_addresses: config.name.is_none(),
+            },
+            is_forced: config.forces_new_cluster,
+            can_rejoin: !self.rejoin.is_empty(),
+            needs_leader: true,
+            spans,
+            log: &self.log,
+            outputs,
+            warnings,
+            with_parent: self.with_parent,
+        };
+        match launch.run(|events, stop| server::serve(config.clone(), events, stop))? {
+            End::Stopped => Ok(()),
+            End::MustRejoin => {
+                self.find_place(&config, Intent::JoinAgain)?;
+                Err(start_again())
+            }
+            End::Failed(error) => {
+                let text = server::explain_error(&error, self.order);
+                Err(launch::failure(&error, format!("{me}: {text}")))
+            }
         }
-        drop(exporter);
-        log.finish();
-        if joins_again.is_some() {
-            return Err(rejoin::rejoin(&own, &via));
-        }
-        served.map_err(|error| failure(me, order, &error))
     }
 
     /// Checks all flags and the files that they name. Returns what the node would do.
     pub fn check(self, warnings: &mut Vec<String>) -> Result<String, Failure> {
-        let (transport, usual) = self.settings(warnings)?;
+        let (transport, mut config) = self.settings(warnings)?;
         self.log.check(warnings)?;
         warnings.extend(self.hold.notice());
-        let folders = [Some(self.data()), usual.wal_folder.clone()];
-        for folder in folders.iter().flatten() {
+        for folder in [&config.data].into_iter().chain(&config.wal_folder) {
             warnings.extend(preflight::check_folder(folder)?);
         }
-        self.check_folder(&usual)?;
+        self.check_folder(&config)?;
         if !self.join.is_empty() {
             let contacts: Vec<String> = self.join.iter().map(Url::to_string).collect();
             return Ok(format!("The node joins a cluster through {}.", contacts.join(", ")));
         }
-        if usual.forces_new_cluster && !server::has_data(&self.data()) {
-            warnings
-                .push(format!("--force-new-cluster finds no data in {}", self.data().display()));
+        let (own, data) = (self.own(), self.data());
+        if config.forces_new_cluster && !server::has_data(&data) {
+            warnings.push(format!("--force-new-cluster finds no data in {}", data.display()));
         }
-        let role = self.bootstrap.describe(&self.data()).filter(|_| self.node.is_none());
-        let config = self.config(Config { tls: transport.given, ..usual }, None)?;
-        let own = config.own_addresses().map_err(|error| Failure::new(error.to_string()))?;
-        config.check().map_err(|error| Failure::new(error.to_string()))?;
-        server::check_data(&config).map_err(|error| Failure::new(error.to_string()))?;
+        config.tls = transport.given;
+        let mut role = None;
+        if self.node.is_none() {
+            role = self.bootstrap.describe(&data);
+            config.place = self.bootstrap.check(&self.named, &own.peers, &config)?;
+        }
+        config.check().and_then(|()| server::check_data(&config)).map_err(|it| self.fail(&it))?;
         warnings.extend(config.urls.ports().filter_map(preflight::port_warning));
-        let (number, data) = (config.members.len(), config.data.display());
-        let name = config.as_member(config.me, own).name;
-        let role = role.unwrap_or_else(|| match number {
+        let role = role.unwrap_or_else(|| match config.place.members.len() {
             1 => "starts a new cluster alone".into(),
-            _ => format!("is one of the {number} founders of a cluster"),
+            number => format!("is one of the {number} founders of a cluster"),
         });
         Ok(format!(
-            "The node {name} {role}. Clients reach it at {}, and peers at {}. Its data is in \
-             {data}.",
-            own.clients, own.peers
+            "The node {} {role}. Clients reach it at {}, and peers at {}. Its data is in {}.",
+            config.own().name,
+            own.clients,
+            own.peers,
+            data.display()
         ))
     }
 
-    /// Refuses a foreign data folder before anything reads or writes it. A node that has numbers
-    /// leaves that to the server.
+    /// Refuses a foreign data folder before anything reads or writes it.
     fn check_folder(&self, config: &Config) -> Result<(), Failure> {
-        if self.node.is_some() {
-            return Ok(());
+        let flags = match self.node {
+            Some(_) => config.restore_flags(),
+            None => self.bootstrap.restore_flags(&self.named, &self.own().peers),
+        };
+        server::check_folder_of_node(config, flags).map_err(|error| self.fail(&Error::Log(error)))
+    }
+
+    /// Returns how the flags tell the node to find its place.
+    fn intent(&self, config: &Config) -> Result<Intent, Failure> {
+        if !self.join.is_empty() {
+            let contacts = named::addresses(&self.join);
+            return Ok(Intent::Join(contacts.iter().map(Address::to_string).collect()));
         }
-        let flags = self.bootstrap.restore_flags(&self.named, &self.own());
-        let checked = server::check_folder_of_node(config, flags);
-        checked.map_err(|error| Failure::new(error.to_string()))
+        if self.node.is_none() {
+            return self.bootstrap.intent(&self.named, &self.own().peers, config);
+        }
+        // Wrong flags must not leave a folder behind.
+        config.check().map_err(|error| self.fail(&error))?;
+        Ok(Intent::Given(config.place.clone()))
+    }
+
+    fn find_place(&self, config: &Config, intent: Intent) -> Result<Place, Failure> {
+        let via = JoinVia { rejoin: named::addresses(&self.rejoin), user: self.join_user.clone() };
+        server::find_place(config, intent, &via).map_err(|error| match error {
+            PlaceError::Refused(refusal @ Refusal::HasStarted { .. }) => {
+                Failure::damaged(server::explain_refusal(&refusal, config))
+            }
+            PlaceError::Refused(refusal) => Failure::new(server::explain_refusal(&refusal, config)),
+            PlaceError::Damaged(text) => Failure::damaged(text),
+            PlaceError::Failed(error) => self.fail(&error),
+        })
+    }
+
+    /// Tells a reader of the log the numbers of founders with names.
+    fn write_names(&self, config: &Config, outputs: &mut Outputs) {
+        if self.log.is_json() || config.name.is_none() || config.founders().len() < 2 {
+            return;
+        }
+        let names = config.members().into_iter().map(|(node, it)| format!("{node} is {}", it.name));
+        outputs.write_line(format!("In these messages, {}.", Vec::from_iter(names).join(", ")));
+    }
+
+    fn fail(&self, error: &Error) -> Failure {
+        Failure::new(server::explain_error(error, self.order))
     }
 
     /// Checks that this build has the order, and that the order can do what the flags ask for.
@@ -238,7 +263,8 @@ impl Serve {
         }
     }
 
-    /// Returns the transport, and the configuration without a place. Adds the warnings about flags.
+    /// Returns the transport and the configuration, and adds the warnings about flags. Only a node
+    /// with `--members` has its place yet.
     fn settings(&self, warnings: &mut Vec<String>) -> Result<(Transport, Config), Failure> {
         self.check_order()?;
         self.tracing.settings()?;
@@ -253,7 +279,14 @@ impl Serve {
         config.routes = self.route.iter().cloned().collect();
         config.uses_leases = self.leader_leases;
         config.holds_upgrade = self.hold.hold_upgrade;
-        config.listen = self.named.listen();
+        if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
+            let founders = Vec::from_iter(self.members.iter().map(|it| it.addresses.clone()));
+            config.place = Addresses::place(NodeId(me), cluster, &founders);
+        } else if self.join.is_empty() {
+            config.name = Some(self.named.founders.name.clone());
+        } else {
+            config.name = self.named.founders.given_name();
+        }
         config.urls = transport.urls.clone();
         config.peer_access = self.peer_token.load()?;
         if config.peer_access.allows_no_tls {
@@ -295,36 +328,6 @@ impl Serve {
         let others = Others::new(&self.named, self.members.iter().chain(&self.listen), contacts);
         Transport::check(&self.tls, keys, &self.named, &self.own(), &others, &self.data())
     }
-
-    /// Returns the configuration, after joining the cluster if that was asked for. `rejoin` is
-    /// `None` if the flags are only checked.
-    fn config(self, usual: Config, rejoin: Option<&JoinVia>) -> Result<Config, Failure> {
-        let (data, own) = (self.data(), self.own());
-        let config = if !self.join.is_empty() {
-            let via = JoinVia { members: named::addresses(&self.join), user: self.join_user };
-            let joined = server::join(&data, own, usual.listen.clone(), &via, usual.tls.clone());
-            let Config { me, cluster, members, has_joined, .. } =
-                joined.map_err(|error| Failure::new(error.to_string()))?;
-            let names = self.named.founders.given_name().map(|name| (me, name));
-            Config { me, cluster, members, has_joined, names: names.into_iter().collect(), ..usual }
-        } else if let (Some(me), Some(cluster)) = (self.node, self.cluster) {
-            let addresses = self.members.iter().map(|member| member.addresses.clone());
-            let members = NodeId::first(self.members.len()).zip(addresses).collect();
-            let config = Config { me: NodeId(me), cluster, members, ..usual };
-            match rejoin {
-                Some(via) => rejoin::resume(config, via)?,
-                None => config,
-            }
-        } else {
-            match rejoin {
-                Some(via) => self.bootstrap.start(&self.named, own, usual, via)?,
-                None => self.bootstrap.check(&self.named, own, usual)?,
-            }
-        };
-        let open = |path| node::Gate::open(path).map_err(|error| commands::file::fail(path, error));
-        let disk_gate = self.disk_gate.as_deref().map(open).transpose()?.map(Into::into);
-        Ok(Config { disk_gate, ..config })
-    }
 }
 
 /// Parses the name of the protocol that orders the commands.
@@ -356,44 +359,4 @@ fn route(text: &str) -> Result<(String, SocketAddr), String> {
 pub fn user(text: &str) -> Result<(String, String), &'static str> {
     let (name, password) = text.split_once(':').ok_or("expected NAME:PASSWORD")?;
     Ok((name.into(), password.into()))
-}
-
-/// Returns the failure of a node that has stopped with an error.
-fn failure(me: NodeId, order: StoreOrder, error: &server::Error) -> Failure {
-    let text = match (error, order.why_fixed()) {
-        (server::Error::LostData { by }, Some(why)) => format!(
-            "{me}: the data directory is empty or an older copy, but {by} remembers this node. It \
-             must not take part again, because it has forgotten what it promised to others, and \
-             {why}. Put its latest directory back, or begin a new cluster with a backup"
-        ),
-        _ => format!("{me}: {error}"),
-    };
-    // A second cluster may have been restored on purpose, so only an operator can give it up.
-    let is_second = matches!(error, server::Error::FoundedTwice { .. });
-    if has_lost_data(error) || is_second { Failure::damaged(text) } else { Failure::new(text) }
-}
-
-/// Logs the events of the node until it stops, and returns free memory between them.
-fn report(events: &mpsc::Receiver<NodeEvent>, systemd: &Systemd) {
-    let mut readiness = Readiness::default();
-    loop {
-        match events.recv_timeout(memory::RELEASE_INTERVAL) {
-            Ok(event) => {
-                match &event {
-                    NodeEvent::Recovered(_) => memory::use_small_pages(),
-                    NodeEvent::Ready => readiness.set_has_state(),
-                    NodeEvent::Leader { leader, .. } => readiness.set_has_leader(leader.is_some()),
-                    _ => {}
-                }
-                event.log();
-                if readiness.becomes_ready()
-                    && let Err(error) = systemd.report_ready()
-                {
-                    tracing::warn!("cannot tell systemd that this node is ready: {error}");
-                }
-            }
-            Err(mpsc::RecvTimeoutError::Timeout) => memory::release(),
-            Err(mpsc::RecvTimeoutError::Disconnected) => return,
-        }
-    }
 }

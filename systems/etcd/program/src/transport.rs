@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use node::tls::{Credentials, Tls, TlsFiles};
-use node::{Address, Url};
-use server::{Addresses, Error, NodeKeys, Urls};
+use node::{Address, Error, Url};
+use server::{Addresses, NodeKeys, Urls};
 
 use crate::named::{MemberUrls, Named};
 use crate::tls::{Identity, Side, TlsFlags};
@@ -122,7 +122,7 @@ impl Transport {
             let folder = self.data.join("tls").join(folder);
             let files = TlsFiles::self_signed_for(&folder, hosts(&urls.concat()), years);
             let made = files.and_then(|files| Credentials::load_with(files, side.policy.clone()));
-            made.map(|credentials| Some(Arc::new(credentials))).map_err(|error| fail(error.into()))
+            made.map(|credentials| Some(Arc::new(credentials))).map_err(fail)
         };
         let Urls { advertise_clients, listen_clients, advertise_peers, listen_peers, .. } =
             &self.urls;
@@ -288,9 +288,7 @@ fn read(side: &Side) -> Result<Option<Arc<Credentials>>, Failure> {
                 files.certificate.display()
             )));
         }
-        Identity::Files(files) => {
-            Credentials::load_with(files.clone(), side.policy.clone()).map_err(Error::from)
-        }
+        Identity::Files(files) => Credentials::load_with(files.clone(), side.policy.clone()),
         Identity::Pinned(keys) => keys.credentials(side.policy.ciphers.clone()),
         Identity::None | Identity::SelfSigned(_) => return Ok(None),
     };

@@ -231,8 +231,8 @@ fn founders_with_different_backups_are_not_one_cluster() {
         let line = format!("synod restore \"$BACKUP\" --data {data} {list} {flags}");
         assert_eq!(run(folder.path(), &line).0, 0);
         let data = folder.path().join(data);
-        let place = server::Place::load(&data).unwrap().expect("The place fits the log.");
-        place.cluster()
+        let place = server::load_place(&data).unwrap().expect("The place fits the log.");
+        place.cluster
     };
     assert_eq!(cluster("a", "--name a"), cluster("b", "--name b"));
     let bumped = cluster("bumped", "--name b --bump-revision 9 --mark-compacted");

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use node::Url;
 use node::tls::Tls;
+use node::{Error, Url};
 use tonic::transport::Channel;
-
-use crate::error::Error;
 
 /// Returns a channel to the client port of another member. It connects with its first request, as
 /// [`Tls::connect`] does. `timeout` limits the time for connecting and for each request.

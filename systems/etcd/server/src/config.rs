@@ -11,12 +11,11 @@ use api::etcd::Limits;
 use model::{NodeId, NodeSet};
 use node::peers::Access;
 use node::tls::{Credentials, Tls};
-use node::{Address, ELECTION_TIMEOUT, Gate, Timing};
+use node::{Address, ELECTION_TIMEOUT, Error, Gate, Timing, Url};
 use replica::Member;
+use replica::joiner::Place;
 
-use crate::error::Error;
 use crate::keys::NodeKeys;
-use crate::maps::map_of;
 use crate::order::StoreOrder;
 use crate::retention::Retention;
 use crate::tokens::{AUTH_TOKEN_TTL, JwtKeys};
@@ -46,23 +45,16 @@ pub const CORRUPT_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 /// The configuration of a node and its cluster.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This node's number.
-    pub me: NodeId,
-    /// The cluster's random number. A node refuses connections from other clusters and does not
-    /// open their data folders.
-    pub cluster: u64,
-    /// The nodes that this one knows at first, including itself. Later, the replicated state names
-    /// the members.
-    pub members: BTreeMap<NodeId, Addresses>,
-    /// The names of the founders, if they are not `n0` and so on.
-    pub names: BTreeMap<NodeId, String>,
+    /// The numbers of this node and of its cluster, and the members that it knows at first. Later,
+    /// the replicated state names them. A URL without a scheme has TLS if this node has.
+    pub place: Place,
+    /// The name of this node. Without one, it is `n0` or the like, and its flags have the current
+    /// addresses of all founders.
+    pub name: Option<String>,
+    /// Where this node listens, and where others reach it.
+    pub urls: Urls,
     /// The protocol that orders the commands. All nodes have the same one.
     pub order: StoreOrder,
-    /// Where this node listens.
-    pub listen: Listen,
-    /// Whether this node has joined a running cluster. Otherwise `members` have founded it, and
-    /// each of them is started with the same ones.
-    pub has_joined: bool,
     /// The size of the store in bytes above which this node refuses to write keys. Reads, deletes
     /// and compactions go on, so that clients can make room.
     pub quota: u64,
@@ -91,8 +83,6 @@ pub struct Config {
     /// Whether this node serves linearizable reads without asking the others when it leads; see
     /// `protocols/order/src/raft/leases.rs`.
     pub uses_leases: bool,
-    /// The URLs of this node with their schemes, if the addresses are not enough.
-    pub urls: Urls,
     /// The folder of the log's segments, if it is not the data folder.
     pub wal_folder: Option<PathBuf>,
     /// Whether this node becomes the only member of its cluster, and keeps its data.
@@ -134,45 +124,32 @@ pub struct Config {
 /// The addresses of a node, under which others reach it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Addresses {
-    /// The address for clients. If it is unknown, it is the one for peers: both cannot be the same.
+    /// The address for clients.
     pub clients: Address,
     /// The address for peers.
     pub peers: Address,
 }
 
-/// The addresses at which a node listens, if they differ from those under which others reach it.
-#[derive(Clone, Debug, Default)]
-pub struct Listen {
-    /// The addresses for clients.
-    pub clients: Vec<SocketAddr>,
-    /// The Unix sockets for clients on this machine. If there are any, `clients` can be empty.
-    pub sockets: Vec<PathBuf>,
-    /// Further addresses that answer only probes and requests for metrics, always without TLS.
-    pub metrics: Vec<SocketAddr>,
-    /// The address for peers.
-    pub peers: Option<SocketAddr>,
+impl Addresses {
+    /// Returns the place of one of the founders with these addresses.
+    pub fn place(me: NodeId, cluster: u64, founders: &[Addresses]) -> Place {
+        let member = |founder: &Addresses| Member {
+            peers: vec![founder.peers.to_string()],
+            clients: vec![founder.clients.to_string()],
+            ..Member::default()
+        };
+        Place::founder(cluster, me, founders.iter().map(member).collect())
+    }
 }
 
 impl Config {
-    /// Returns the usual configuration of a node that has no place in a cluster yet.
+    /// Returns the usual configuration of a node that has neither URLs nor a place yet.
     pub fn new(data: PathBuf) -> Config {
-        Config::founder(NodeId(0), 0, Vec::new(), data)
-    }
-
-    /// Returns the usual configuration of a node that founds a cluster with these members, `n0` and
-    /// so on.
-    pub fn founder(me: NodeId, cluster: u64, members: Vec<Addresses>, data: PathBuf) -> Config {
-        let members = map_of(NodeId::first(members.len()).zip(members));
-        let (quota, routes) = (DEFAULT_QUOTA, BTreeMap::new());
         Config {
-            me,
-            cluster,
-            members,
-            names: BTreeMap::new(),
+            place: Place::default(),
+            name: None,
             order: StoreOrder::default(),
-            listen: Listen::default(),
-            has_joined: false,
-            quota,
+            quota: DEFAULT_QUOTA,
             checkpoint_bytes: DEFAULT_CHECKPOINT_BYTES,
             limits: Limits::USUAL,
             retention: Retention::Everything,
@@ -180,7 +157,7 @@ impl Config {
             corrupt_check_interval: CORRUPT_CHECK_INTERVAL,
             auth_token_ttl: AUTH_TOKEN_TTL,
             jwt: None,
-            routes,
+            routes: BTreeMap::new(),
             data,
             tls: Tls::default(),
             uses_leases: false,
@@ -211,11 +188,13 @@ impl Config {
     /// # Errors
     /// Fails with the reason for which a node would not start.
     pub fn check(&self) -> Result<(), Error> {
-        self.own_addresses()?;
-        let order = self.order;
-        order.check_nodes(self.members.len())?;
+        self.check_place()?;
         self.check_keys()?;
-        if let Some(why) = order.why_fixed().filter(|_| self.has_joined) {
+        let order = self.order;
+        if let Some(why) = order.why_fixed().filter(|_| self.forces_new_cluster) {
+            return Err(node::forced::refusal(&format!("{why}. Restore a backup")));
+        }
+        if let Some(why) = order.why_fixed().filter(|_| self.place.has_joined) {
             return Err(Error::Config(format!("this node cannot join a cluster, because {why}")));
         }
         if let Some(most) = order.max_command_bytes().filter(|it| *it < self.limits.request_bytes) {
@@ -236,7 +215,7 @@ impl Config {
 
     /// Checks that this node has its own keys if its order needs any, and none otherwise.
     fn check_keys(&self) -> Result<(), Error> {
-        let (order, me, nodes) = (self.order, self.me, self.members.len());
+        let (order, me, nodes) = (self.order, self.me(), self.place.members.len());
         let pins = self.tls.peers.as_deref().and_then(Credentials::pins);
         let needless = |flag| format!("{flag} needs --order pbft or hotstuff, not {order}");
         let why = match (&self.keys, &self.lie) {
@@ -266,64 +245,72 @@ impl Config {
         Err(Error::Config(why))
     }
 
-    /// Returns this node's own addresses.
-    ///
-    /// # Errors
-    /// Fails if the node is not in `members`, or if there are more members than protocols support.
-    pub fn own_addresses(&self) -> Result<&Addresses, Error> {
-        let count = self.members.len();
-        if count > model::NodeSet::CAPACITY {
-            return Err(Error::Config(format!(
-                "a cluster has at most {} nodes, not {count}",
-                model::NodeSet::CAPACITY
-            )));
+    fn check_place(&self) -> Result<(), Error> {
+        let (me, count, most) = (self.me(), self.place.members.len(), NodeSet::CAPACITY);
+        if count > most {
+            return Err(Error::Config(format!("a cluster has at most {most} nodes, not {count}")));
         }
-        self.members.get(&self.me).ok_or_else(|| {
-            Error::Config(format!("{} is not one of the cluster's {count} nodes", self.me))
-        })
+        // The log of a node with a name may show that it was removed.
+        if self.name.is_none() && !self.place.members.contains_key(&me) {
+            return Err(Error::Config(format!("{me} is not one of the cluster's {count} nodes")));
+        }
+        self.order.check_nodes(count)
     }
 
-    /// Returns the node with these addresses as a member of the replicated state.
-    pub fn as_member(&self, node: NodeId, addresses: &Addresses) -> Member {
-        let clients = Some(&addresses.clients).filter(|clients| **clients != addresses.peers);
+    /// Returns this node's number.
+    pub fn me(&self) -> NodeId {
+        self.place.node
+    }
+
+    /// Returns the cluster's random number.
+    pub fn cluster(&self) -> u64 {
+        self.place.cluster
+    }
+
+    /// Returns the name and the URLs that this node publishes.
+    pub fn own(&self) -> Member {
+        let texts = |urls: &[Url], has_tls| {
+            Vec::from_iter(urls.iter().map(|url| url.or_tls(has_tls).to_string()))
+        };
         Member {
-            name: self.names.get(&node).cloned().unwrap_or_else(|| node.to_string()),
-            peers: vec![self.tls.peer_url(&addresses.peers)],
-            clients: clients.map(|clients| self.tls.client_url(clients)).into_iter().collect(),
+            name: self.name.clone().unwrap_or_else(|| self.me().to_string()),
+            peers: texts(&self.urls.advertise_peers, self.tls.peers.is_some()),
+            clients: texts(&self.urls.advertise_clients, self.tls.clients.is_some()),
             is_learner: false,
         }
     }
 
-    /// Returns the addresses at which this node listens for clients.
-    pub fn client_ports(&self, own: &Addresses) -> Vec<SocketAddr> {
-        match self.listen.clients.is_empty() && self.listen.sockets.is_empty() {
-            true => vec![own.clients.listen()],
-            false => self.listen.clients.clone(),
+    /// Returns the members of the place, this node included. All have names, and URLs with schemes.
+    pub fn members(&self) -> BTreeMap<NodeId, Member> {
+        let mut members = BTreeMap::from([(self.me(), self.own())]);
+        for (node, listed) in &self.place.members {
+            let member = members.entry(*node).or_insert_with(|| Member {
+                name: if listed.name.is_empty() { node.to_string() } else { listed.name.clone() },
+                clients: with_schemes(&listed.clients, |it| self.tls.client_url(it)),
+                ..Member::default()
+            });
+            member.peers = with_schemes(&listed.peers, |it| self.tls.peer_url(it));
         }
-    }
-
-    /// Returns the address at which this node listens for peers.
-    pub fn peer_port(&self, own: &Addresses) -> SocketAddr {
-        self.listen.peers.unwrap_or_else(|| own.peers.listen())
+        members
     }
 
     /// Returns the nodes that have founded the cluster, or none if this one has joined it later.
     pub fn founders(&self) -> NodeSet {
-        let members = self.members.keys().copied();
-        members.filter(|_| !self.has_joined).collect()
+        if self.place.has_joined { NodeSet::EMPTY } else { self.members().into_keys().collect() }
     }
 
-    /// Returns whether this node has a name, and founds its cluster alone.
-    pub fn is_sole_founder(&self) -> bool {
-        self.founders().len() == 1 && !self.names.is_empty()
+    /// Returns the flags with which `synod restore` prepares the folder of this place.
+    pub fn restore_flags(&self) -> String {
+        let Place { node, cluster, members, .. } = &self.place;
+        format!("--node {} --cluster {cluster:016x} --nodes {}", node.0, members.len())
     }
 
-    /// Returns the settings that the nodes of all systems have. They lack the ports, which
-    /// [`Config::urls`] can change.
-    pub(crate) fn of_node(&self) -> node::Config {
+    /// Returns the settings that the nodes of all systems have. They lack the ports, which are in
+    /// [`Config::urls`].
+    pub fn of_node(&self) -> node::Config {
         let engine = self.order.into();
         let (data, no_port) = (self.data.clone(), SocketAddr::from(([0; 4], 0)));
-        let mut node = node::Config::new(self.me, self.cluster, engine, data, no_port);
+        let mut node = node::Config::new(self.me(), self.cluster(), engine, data, no_port);
         node.listen.clear();
         node.tls.clone_from(&self.tls.peers);
         node.peer_access.clone_from(&self.peer_access);
@@ -348,13 +335,22 @@ impl Config {
 
     /// Returns the node with this id in etcd's API.
     pub fn node(&self, member_id: u64) -> Option<NodeId> {
-        node(self.cluster, member_id)
+        node(self.cluster(), member_id)
     }
 
     /// Returns the id of a node in etcd's API. It is never 0.
     pub fn member_id(&self, node: NodeId) -> u64 {
-        member_id(self.cluster, node)
+        member_id(self.cluster(), node)
     }
+}
+
+/// Replaces each plain address by its URL.
+fn with_schemes(urls: &[String], url_of: impl Fn(&Address) -> String) -> Vec<String> {
+    let complete = |text: &String| match Address::from_url(text) {
+        Some(address) if !text.contains("://") => url_of(&address),
+        _ => text.clone(),
+    };
+    urls.iter().map(complete).collect()
 }
 
 /// Returns the node of a cluster with this id in etcd's API.

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use node::Error;
 use node::log::{Identity, LogError, quoted};
 
 use crate::config::Config;
 use crate::earlier_formats::log_1;
-use crate::error::Error;
 use crate::order::StoreOrder;
-use crate::place::Place;
+use crate::place::{fits_log, load_place};
 use crate::{folder_keys, log};
 
 /// Checks that a node can start in its folders. Changes nothing.
@@ -18,7 +18,7 @@ use crate::{folder_keys, log};
 /// the log are not where the configuration says, or if the log was written with other keys.
 pub fn check_data(config: &Config) -> Result<(), Error> {
     config.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
-    let checked = check_data_folder(config);
+    let checked = check_folder_of_node(config, config.restore_flags());
     let wal = wal_folder(config);
     checked.and_then(|()| log::check_wal_folder(&config.data, wal)).map_err(Error::Log)
 }
@@ -26,8 +26,8 @@ pub fn check_data(config: &Config) -> Result<(), Error> {
 /// Checks the folders as [`check_data`] does, and converts a log of an earlier format.
 pub fn prepare(config: &Config) -> Result<(), LogError> {
     let engine = config.order.into();
-    let identity = Identity { cluster: config.cluster, node: config.me.0, engine };
-    check_data_folder(config)?;
+    let identity = Identity { cluster: config.cluster(), node: config.me().0, engine };
+    check_folder_of_node(config, config.restore_flags())?;
     log::use_wal_folder(&config.data, wal_folder(config), identity)?;
     log_1::convert(&config.data, identity, config.founders())
 }
@@ -49,14 +49,8 @@ pub fn follow_moved_segments(config: &Config) -> Result<(), Error> {
         return Ok(());
     };
     let is_own = log::store_owner(data) == Some(owner)
-        || Place::load(data)?.is_some_and(|place| place.fits_log(wal));
+        || load_place(data)?.is_some_and(|place| fits_log(&place, wal));
     if is_own { log::use_wal_folder(data, wal, owner).map_err(Error::Log) } else { Ok(()) }
-}
-
-fn check_data_folder(config: &Config) -> Result<(), LogError> {
-    let (node, cluster, nodes) = (config.me.0, config.cluster, config.members.len());
-    let flags = format!("--node {node} --cluster {cluster:016x} --nodes {nodes}");
-    check_folder_of_node(config, flags)
 }
 
 /// Refuses a foreign data folder, with the command that restores a backup for this very node.

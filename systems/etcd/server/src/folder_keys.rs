@@ -4,9 +4,9 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use node::Error;
 use node::data_folder::replace;
 
-use crate::error::Error;
 use crate::event_loop::knows_members;
 use crate::keys::NodeKeys;
 

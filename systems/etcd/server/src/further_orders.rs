@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use model::{Named, NodeId};
-use node::{ELECTION_TIMEOUT, Timing};
+use node::{ELECTION_TIMEOUT, Error, Timing};
 use protocols_bft::{Lie, Setup};
 use protocols_viewstamped::Viewstamped;
 use replica::Machine;
@@ -12,7 +12,6 @@ use store::byzantine::Ordered;
 use store::etcd::Etcd;
 
 use crate::config::Config;
-use crate::error::Error;
 
 /// The usual time between two heartbeats, as with Raft.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
@@ -34,7 +33,7 @@ pub fn viewstamped(me: NodeId, nodes: usize, timing: Option<Timing>) -> Viewstam
 /// Fails if the keys are invalid.
 pub fn byzantine(config: &Config) -> Result<Setup<Ordered>, Error> {
     let keys = config.keys.as_ref().expect("The check of the configuration demands keys.");
-    let mut setup = store::byzantine::setup(keys.for_engine(config.cluster)?);
+    let mut setup = store::byzantine::setup(keys.for_engine(config.cluster())?);
     (setup.tick, setup.patience) = byzantine_timers(config);
     if let Some(lie) = &config.lie {
         setup.lie = Lie::ALL.iter().copied().find(|known| known.to_string() == *lie);

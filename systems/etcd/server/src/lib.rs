@@ -14,9 +14,8 @@ mod config;
 mod data_folder;
 mod duration;
 mod earlier_formats;
-mod error;
-mod event;
 mod event_loop;
+mod explain;
 mod folder_keys;
 mod forced;
 #[cfg(feature = "all-engines")]
@@ -31,13 +30,9 @@ mod member_calls;
 mod open_port;
 mod order;
 mod place;
-mod place_error;
-mod ports;
-mod recovery;
 mod replay;
 mod restore;
 mod retention;
-mod roster;
 mod serve;
 mod states;
 mod status;
@@ -51,23 +46,19 @@ pub use backup::{
 };
 pub use channel::open_channel;
 pub use config::{
-    Addresses, Config, DEFAULT_BCRYPT_COST, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, LIES, Listen,
+    Addresses, Config, DEFAULT_BCRYPT_COST, DEFAULT_CHECKPOINT_BYTES, DEFAULT_QUOTA, LIES,
 };
 pub use data_folder::{check_data, check_folder_of_node, follow_moved_segments};
 pub use duration::parse_duration;
 pub use earlier_formats::founders_in_log::place_in_log;
-pub use error::Error;
-pub use event::NodeEvent;
-pub use event_loop::{knows_members, saved_peer_address, saved_urls};
-pub use join::{
-    Applicant, claim_place, cluster_of_sole_founder, join, join_again, member_elsewhere,
-};
+pub use event_loop::{knows_members, saved_peer_address, saved_peer_urls, saved_urls};
+pub use explain::{explain_error, explain_refusal};
+pub use join::{check_intent, cluster_of_sole_founder, find_place};
 pub use keys::{NodeKeys, Scheme, create_keys};
 pub use member_calls::JoinVia;
 pub use order::StoreOrder;
-pub use place::{Place, has_data, has_joined};
-pub use place_error::{ClaimError, PlaceError};
-pub use restore::{Founder, NewFolder, check_backup, restore};
+pub use place::{fits_log, has_data, has_joined, load_place, save_place};
+pub use restore::{Founder, NewFolder, restore};
 pub use retention::Retention;
 pub use serve::serve;
 pub use status::Status;

@@ -1,6 +1,5 @@
 //! Carries the calls of a node that joins to the members, as requests of etcd's API.
 
-use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::{
@@ -8,11 +7,11 @@ use api::etcd::etcdserverpb::{
     MemberRemoveRequest, ResponseHeader, StatusRequest,
 };
 use model::NodeId;
-use node::Address;
-use node::peers::PeersError;
 use node::tls::Tls;
+use node::{Address, Error};
 use replica::Member;
-use replica::joiner::{Answer, Listing, MemberCall};
+use replica::joiner::{Listing, MemberCall};
+use startup::Contacts;
 use tokio::runtime::{Builder, Runtime};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
@@ -20,7 +19,6 @@ use tonic::{Code, Request, Status};
 
 use crate::channel::open_channel;
 use crate::config::{self, member_id};
-use crate::error::Error;
 use crate::maps::map_of;
 
 /// The time limit of each request: an election and the commit of a change.
@@ -33,11 +31,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// itself also shows a future voter as a learner, until it has caught up.
 pub(crate) const LEARNER_HEADER: &str = "synod-learner";
 
-/// The members through which a node joins.
-#[derive(Clone)]
+/// The way in which a node joins.
+#[derive(Clone, Default)]
 pub struct JoinVia {
-    /// Their addresses for clients.
-    pub members: Vec<Address>,
+    /// The client addresses of the members through which it joins again if it has lost its data.
+    pub rejoin: Vec<Address>,
     /// The name and the password of a user with the role root, if authentication is enabled.
     pub user: Option<(String, String)>,
 }
@@ -46,11 +44,9 @@ pub struct JoinVia {
 pub(crate) struct MemberCalls<'a> {
     via: &'a JoinVia,
     tls: &'a Tls,
-    /// Where the node will listen for peers.
-    listen: Option<SocketAddr>,
     /// The connection to the contact that has listed the members last.
     session: Option<Session>,
-    runtime: Option<Runtime>,
+    runtime: Runtime,
 }
 
 struct Session {
@@ -61,34 +57,28 @@ struct Session {
 }
 
 impl<'a> MemberCalls<'a> {
-    pub fn new(via: &'a JoinVia, tls: &'a Tls, listen: Option<SocketAddr>) -> MemberCalls<'a> {
-        MemberCalls { via, tls, listen, session: None, runtime: None }
+    pub fn new(via: &'a JoinVia, tls: &'a Tls) -> Result<MemberCalls<'a>, Error> {
+        let runtime = Builder::new_current_thread().enable_all().build().map_err(Error::System)?;
+        Ok(MemberCalls { via, tls, session: None, runtime })
     }
+}
 
-    /// Calls a contact. A change goes to the one that has listed the members last.
-    ///
-    /// # Errors
-    /// Fails if this node could not start after the call.
-    pub fn call(&mut self, contact: &str, call: &MemberCall) -> Result<Answer, Error> {
-        let runtime = match self.runtime.take() {
-            Some(runtime) => runtime,
-            None => self.prepare()?,
-        };
-        let result = runtime.block_on(async {
-            let session = match self.session.take() {
+impl Contacts for MemberCalls<'_> {
+    fn call(&mut self, contact: &str, call: &MemberCall) -> Result<Listing, String> {
+        let MemberCalls { via, tls, session: kept, runtime } = self;
+        let listing = runtime.block_on(async {
+            let session = match kept.take() {
                 Some(session) if *call != MemberCall::List => session,
-                _ => Session::open(contact, self.via, self.tls).await?,
+                _ => Session::open(contact, via, tls).await?,
             };
-            self.session.insert(session).call(call).await
+            kept.insert(session).call(call).await
         });
-        self.runtime = Some(runtime);
-        Ok(result.map_or_else(|status| Answer::Failed(status.message().into()), Answer::Members))
+        listing.map_err(|status| status.message().into())
     }
 
-    /// Returns whether a member that a call has listed answers at one of its URLs for clients.
-    pub fn is_running(&self, cluster: u64, node: NodeId, member: &Member) -> bool {
-        let (runtime, session) =
-            self.runtime.as_ref().zip(self.session.as_ref()).expect("A call has listed it.");
+    /// Asks the member at its URLs for clients.
+    fn is_running(&self, cluster: u64, node: NodeId, member: &Member) -> bool {
+        let session = self.session.as_ref().expect("A call has listed it.");
         let id_at = async |url: &String| {
             let channel = open_channel(self.tls, url, PROBE_TIMEOUT).ok()?;
             let status = calls::status(channel, session.request(StatusRequest {})).await.ok()?;
@@ -96,16 +86,7 @@ impl<'a> MemberCalls<'a> {
         };
         // A proxy in front of several members may lead to another one.
         let id = Some(member_id(cluster, node));
-        member.clients.iter().any(|url| runtime.block_on(id_at(url)) == id)
-    }
-
-    fn prepare(&self) -> Result<Runtime, Error> {
-        // A program that listens at this address could be the member that would be replaced.
-        if let Some(address) = self.listen {
-            TcpListener::bind(address)
-                .map_err(|source| Error::Peers(PeersError::Listen { address, source }))?;
-        }
-        Builder::new_current_thread().enable_all().build().map_err(Error::System)
+        member.clients.iter().any(|url| self.runtime.block_on(id_at(url)) == id)
     }
 }
 

@@ -3,9 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use node::{Engine, Protocol};
-
-use crate::error::Error;
+use node::{Engine, Error, Protocol};
 
 /// The protocol that puts the commands of the store into one order. All nodes of a cluster use the
 /// same one, and the log of a node is of no use to another protocol.
@@ -107,7 +105,7 @@ impl StoreOrder {
         let is_basic = matches!(self, StoreOrder::Raft | StoreOrder::MultiPaxos | StoreOrder::Zab);
         match is_basic || cfg!(feature = "all-engines") {
             true => Ok(()),
-            false => Err(Error::not_built(&format!("--order {self}"))),
+            false => Err(not_built(&format!("--order {self}"))),
         }
     }
 
@@ -121,6 +119,14 @@ impl StoreOrder {
     pub(crate) fn of_engine(engine: Engine) -> Option<StoreOrder> {
         StoreOrder::ALL.iter().copied().find(|order| Engine::from(*order) == engine)
     }
+}
+
+/// Returns the refusal of something that needs the feature `all-engines`.
+pub(crate) fn not_built(what: &str) -> Error {
+    Error::Config(format!(
+        "this build leaves out {what}, so that it compiles sooner. Build it with `cargo build \
+         --release -p synod-etcd --features all-engines`, or use the program `synod`"
+    ))
 }
 
 impl From<StoreOrder> for Engine {

@@ -8,28 +8,40 @@ use model::{NodeId, Process};
 use protocols_order::multi_paxos;
 use protocols_order::raft::{self, Entry, Log, Raft};
 use protocols_order::zab::{self, Zab};
-use replica::{Command, Machine, Record, Replica};
+use replica::{Command, Machine, Membership, Record, Replica};
 
 /// Applies a record.
 ///
 /// # Errors
 /// Returns why it cannot be applied.
 pub fn apply<M: Machine, O: Order<Command = Command<M::Command>>>(
-    replica: &mut Replica<O, M>,
+    member: &mut Membership<O, M>,
     record: <Replica<O, M> as Process>::Record,
 ) -> Result<(), String> {
-    let (order, applied) = (replica.order(), replica.applied());
-    if let Record::Order(record) = &record
-        && let Err(reason) = check::<O::Command>(order, record, applied)
-    {
-        if !is_dispensable::<O::Command>(order, record, replica.id()) {
-            return Err(reason);
-        }
-        tracing::warn!(event = "recovered", "ignores a record of its log: {reason}");
-        return Ok(());
+    if admits(member.replica(), &record)? {
+        member.recover(record);
     }
-    replica.recover(record);
     Ok(())
+}
+
+/// Returns whether a replica is to get a record. Otherwise it can do without it.
+///
+/// # Errors
+/// Returns why the record cannot be applied.
+pub fn admits<M: Machine, O: Order<Command = Command<M::Command>>>(
+    replica: &Replica<O, M>,
+    record: &<Replica<O, M> as Process>::Record,
+) -> Result<bool, String> {
+    let Record::Order(record) = record else { return Ok(true) };
+    let order = replica.order();
+    let Err(reason) = check::<O::Command>(order, record, replica.applied()) else {
+        return Ok(true);
+    };
+    if !is_dispensable::<O::Command>(order, record, replica.id()) {
+        return Err(reason);
+    }
+    tracing::warn!(event = "recovered", "ignores a record of its log: {reason}");
+    Ok(false)
 }
 
 /// Checks a record of an order whose commands are applied up to a slot.

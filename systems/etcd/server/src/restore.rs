@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use model::order::Order;
 use model::{NodeId, NodeSet, Process};
 use node::log::Identity;
-use node::{one_per_frame, private};
+use node::{Error, one_per_frame, private};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Base, Members, Position, Raft};
 use protocols_order::zab::{self, Zab};
@@ -16,7 +16,6 @@ use replica::{Command, Machine, Record, Replica, StatePart};
 use store::etcd::Etcd;
 
 use crate::backup::{Backup, HashCheck};
-use crate::error::Error;
 use crate::log;
 use crate::order::StoreOrder;
 
@@ -59,14 +58,6 @@ pub struct NewFolder {
     is_finished: bool,
 }
 
-/// Checks that a backup can be read.
-///
-/// # Errors
-/// Returns why it cannot.
-pub fn check_backup(file: &Path) -> Result<(), Error> {
-    Backup::read(file, HashCheck::Required).map(drop)
-}
-
 /// Prepares the data folder of a node of a new cluster.
 ///
 /// # Errors
@@ -96,7 +87,7 @@ impl NewFolder {
             Some(file) if file.ends_with("cluster.json") => "a cluster: choose another --data",
             Some(_) => "the log of a node: choose another directory",
         };
-        Err(Error::Backup(format!("{} already has {what}", path.display())))
+        Err(Error::Config(format!("{} already has {what}", path.display())))
     }
 
     /// Creates a folder if necessary, and marks it as unfinished.
@@ -128,7 +119,7 @@ impl NewFolder {
     ) -> Result<(), Error> {
         let Founder { node: me, founders, order, .. } = founder;
         if me.index() >= founders || founders > NodeSet::CAPACITY {
-            return Err(Error::Backup(format!(
+            return Err(Error::Config(format!(
                 "{me} is not one of the cluster's {founders} nodes"
             )));
         }
@@ -209,7 +200,7 @@ fn entries(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
 }
 
 fn unwritten(folder: &Path, error: &io::Error) -> Error {
-    Error::Backup(format!("cannot write to {}: {error}", folder.display()))
+    Error::Config(format!("cannot write to {}: {error}", folder.display()))
 }
 
 /// Writes the log for a protocol of the feature `all-engines`.

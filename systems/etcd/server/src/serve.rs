@@ -9,40 +9,38 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use model::Host;
 use model::order::Order;
-use node::Timing;
 use node::event_loop::{Checkpoints, EventLoop, LoopThread, Network};
+use node::forced::LastUse;
+use node::listeners::{Listener, Ports, Purpose};
 use node::log::Log;
 use node::request_queue::RequestQueue;
+use node::{Error, Event, Timing, lazy_records};
 #[cfg(feature = "all-engines")]
 use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{Leases, Raft, Setup};
 use protocols_order::zab::{self, Zab};
 use replica::{Command, Machine, Membership, Replica, SoleLeader, seat};
+use served::Served;
 #[cfg(feature = "all-engines")]
 use store::byzantine::distrusting;
 #[cfg(feature = "all-engines")]
 use store::etcd::UniformEtcd;
-use store::etcd::{self, Etcd, announce_uniform};
+use store::etcd::{self, Etcd};
 use tokio::runtime::Runtime;
 
 use crate::clients::{self, EtcdService};
 use crate::config::Config;
-use crate::data_folder;
-use crate::error::Error;
-use crate::event::NodeEvent;
-use crate::event_loop::{StoreObserver, copies, setup};
-use crate::folder_keys;
-use crate::forced;
+use crate::event_loop::{StoreObserver, setup};
 #[cfg(feature = "all-engines")]
 use crate::further_orders::{byzantine, viewstamped};
 use crate::open_port::OpenPortWarning;
 use crate::order::StoreOrder;
-use crate::ports::Ports;
-use crate::recovery::recover;
+use crate::replay::apply;
 use crate::states::States;
 use crate::status::Status;
 use crate::watches::Watches;
+use crate::{data_folder, folder_keys, forced};
 
 /// The commands that are put into order.
 type Ordered = Command<<Etcd as Machine>::Command>;
@@ -57,7 +55,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 /// fails.
 pub fn serve(
     config: Config,
-    events: Sender<NodeEvent>,
+    events: Sender<Event>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
     serve_until(config, events, pin!(stop))
@@ -68,42 +66,59 @@ pub fn serve(
 #[inline(never)]
 fn serve_until(
     config: Config,
-    events: Sender<NodeEvent>,
+    events: Sender<Event>,
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
     config.check()?;
     config.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
-    if !config.forces_new_cluster {
-        copies::check_is_no_copy(&config)?;
-    }
     data_folder::prepare(&config).map_err(Error::Log)?;
-    let order = config.order;
-    match order {
-        StoreOrder::Zab => forced::prepare(zab(&config), &SoleLeader::ZAB, &config, &events)?,
-        _ => forced::prepare(raft(&config), &SoleLeader::RAFT, &config, &events)?,
+    let config = &config;
+    if !config.forces_new_cluster {
+        LastUse::note_usual_start(&config.data)?;
+    } else if config.order == StoreOrder::Zab {
+        forced::take_over(config, &SoleLeader::ZAB, &|| member(config, zab(config)))?;
+    } else {
+        forced::take_over(config, &SoleLeader::RAFT, &|| member(config, raft(config)))?;
     }
-    match order {
-        StoreOrder::Raft => run(raft(&config), trusting, config, events, stop),
-        StoreOrder::Zab => run(zab(&config), trusting, config, events, stop),
-        StoreOrder::MultiPaxos => run(multi_paxos(&config), trusting, config, events, stop),
+    match config.order {
+        StoreOrder::Raft => run(&|| member(config, raft(config)), config, events, stop),
+        StoreOrder::Zab => run(&|| member(config, zab(config)), config, events, stop),
+        StoreOrder::MultiPaxos => {
+            run(&|| member(config, multi_paxos(config)), config, events, stop)
+        }
         #[cfg(feature = "all-engines")]
         StoreOrder::Viewstamped => {
-            let order = viewstamped(config.me, config.members.len(), config.timing);
-            run(order, trusting, config, events, stop)
+            let order = viewstamped(config.me(), config.place.members.len(), config.timing);
+            run(&|| member(config, order.clone()), config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::Pbft => {
-            let order = Pbft::new(byzantine(&config)?);
-            run(order, distrusting::<_, UniformEtcd>, config, events, stop)
+            let order = Pbft::new(byzantine(config)?);
+            let replica = || distrusting::<_, UniformEtcd>(replica(config, order.clone()));
+            run(&|| Membership::new(setup(config), replica()), config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::HotStuff => {
-            let order = HotStuff::new(byzantine(&config)?);
-            run(order, distrusting::<_, UniformEtcd>, config, events, stop)
+            let order = HotStuff::new(byzantine(config)?);
+            let replica = || distrusting::<_, UniformEtcd>(replica(config, order.clone()));
+            run(&|| Membership::new(setup(config), replica()), config, events, stop)
         }
         #[cfg(not(feature = "all-engines"))]
-        _ => order.check_is_built(),
+        order => order.check_is_built(),
     }
+}
+
+/// Creates the member of an order that tolerates only crashes.
+fn member<O: Order<Command = Ordered>>(config: &Config, order: O) -> Membership<O, Etcd> {
+    Membership::new(setup(config), replica(config, order))
+}
+
+fn replica<O, M>(config: &Config, order: O) -> Replica<O, M>
+where
+    O: Order<Command = Ordered>,
+    M: Machine<Command = etcd::Command>,
+{
+    Replica::new(seat(config.me()), config.founders(), order).recording_time()
 }
 
 fn raft(config: &Config) -> Raft<Ordered> {
@@ -114,7 +129,7 @@ fn raft(config: &Config) -> Raft<Ordered> {
         saves_commit: true,
         election_timeout: config.election_timeout(),
         members: config.founders(),
-        ..Setup::new(seat(config.me), config.members.len())
+        ..Setup::new(seat(config.me()), config.place.members.len())
     };
     if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
@@ -123,7 +138,7 @@ fn raft(config: &Config) -> Raft<Ordered> {
 }
 
 fn zab(config: &Config) -> Zab<Ordered> {
-    let (me, founders) = (seat(config.me), config.founders());
+    let (me, founders) = (seat(config.me()), config.founders());
     let mut setup = zab::Setup::served(me, founders, weight, config.election_timeout());
     if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
@@ -132,7 +147,7 @@ fn zab(config: &Config) -> Zab<Ordered> {
 }
 
 fn multi_paxos(config: &Config) -> MultiPaxos<Ordered> {
-    let usual = multi_paxos::Setup::new(config.me, config.members.len());
+    let usual = multi_paxos::Setup::new(config.me(), config.place.members.len());
     let mut setup = multi_paxos::Setup { weight_of: weight, ..usual };
     if let Some(timing) = config.timing {
         setup.heartbeat_interval = timing.heartbeat_interval();
@@ -145,17 +160,11 @@ fn weight(command: &Ordered) -> usize {
     Etcd::weight(&command.body)
 }
 
-/// Leaves the replica of an order that tolerates only crashes as it is.
-fn trusting<O: Order<Command = Ordered>>(replica: Replica<O, Etcd>) -> Replica<O, Etcd> {
-    replica
-}
-
-/// Runs a node whose commands are ordered by `order`. `adapt` prepares its new replica.
+/// Runs a node. `new` creates its member before that has read its log.
 fn run<O, M>(
-    order: O,
-    adapt: fn(Replica<O, M>) -> Replica<O, M>,
-    config: Config,
-    events: Sender<NodeEvent>,
+    new: &dyn Fn() -> Membership<O, M>,
+    config: &Config,
+    events: Sender<Event>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error>
 where
@@ -163,35 +172,34 @@ where
     M: Machine<Command = etcd::Command, Query = etcd::Query, Reply = etcd::Reply, Part: Send>,
     M: Borrow<Etcd> + Send,
 {
-    let mut ports = Ports::open(&config)?;
+    let tls = &config.tls;
+    let listeners = config.urls.listeners(tls.clients.is_some(), tls.peers.is_some())?;
+    let mut ports = Ports::open(listeners.clone())?;
     let shared = config.of_node();
-    let open_port = OpenPortWarning::new(&config.tls, &config.peer_access, &ports.peers);
+    let open_port = OpenPortWarning::new(tls, &config.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
-    let (queue, mut setup) = (network.queue.clone(), setup(&config)?);
-    if config.order.is_byzantine() {
-        setup.founders.iter_mut().chain([&mut setup.own]).for_each(announce_uniform);
-    }
+    let queue = network.queue.clone();
     queue.leave_sampling_to_front();
-    let (replica, log) =
-        recover::<M, O>(order, adapt, Some(&setup), &config, &events).map_err(Error::Log)?;
+    let report = |event| _ = events.send(event); // The receiver may be gone.
+    let check = Membership::check_recovered;
+    let recovered = node::recover_checked(&shared, new, apply, check, lazy_records, report);
+    let (member, log) = recovered.map_err(Error::Log)?;
     config.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
-    // The receiver may be gone; ignore the error.
-    let _ = events
-        .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
+    log_ports(&listeners);
 
     let status = Arc::new(Status::default());
-    let (runtime, start) = (start_runtime()?, start_time(&config, &log));
-    let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
+    let (runtime, start) = (start_runtime()?, start_time(config, &log));
+    let checkpoints = Checkpoints::start(member.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
-    let watches = Arc::new(start_watches(&config, status.clone())?);
+    let watches = Arc::new(start_watches(config, status.clone())?);
     let states = Arc::new(States::default());
     let observe = observe::<M>(watches.clone(), status.clone(), states.clone(), open_port);
-    let observer = Box::new(StoreObserver::new(&config, status.clone(), events, observe));
-    let host = Host::new(config.me, Membership::new(setup, replica));
+    let observer = Box::new(StoreObserver::new(config, status.clone(), events, observe));
+    let host = Host::new(config.me(), member);
     let event_loop =
         EventLoop::new(network, host, log, checkpoints, status.node.clone(), observer, start)?;
     let mut thread = LoopThread::start(move || event_loop.run())?;
-    let service = EtcdService::new(queue.clone(), status, watches, states, config);
+    let service = EtcdService::new(queue.clone(), status, watches, states, config.clone());
     let served = runtime.block_on(async {
         tokio::select! {
             _ = stop => Ok(()),
@@ -204,7 +212,23 @@ where
         thread.ended().await;
         finish_responses(&queue).await;
     });
-    thread.join().map_err(Error::from).and(served).and(stopped)
+    thread.join().and(served).and(stopped)
+}
+
+fn log_ports(listeners: &[Listener]) {
+    let first = |purposes: &[Purpose]| {
+        let listener = listeners.iter().find(|listener| purposes.contains(&listener.purpose));
+        listener.map(|listener| listener.binding.to_string()).unwrap_or_default()
+    };
+    let clients = first(&[Purpose::Clients, Purpose::Grpc]);
+    let peers = first(&[Purpose::Peers]);
+    tracing::info!(
+        event = "listening",
+        pid = std::process::id(),
+        clients,
+        peers,
+        "listening for clients on {clients} and for peers on {peers}"
+    );
 }
 
 /// Delivers the responses that the event loop has left, and fails all other requests.

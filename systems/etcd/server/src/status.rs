@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::SystemTime;
 
 use model::{NodeId, NodeSet};
-pub use node::Election;
-use node::{Recent, Trace};
+use node::Recent;
 use replica::{Directory, seat};
 use store::etcd::{Alarm as RaisedAlarm, AlarmKind, Auth};
 
@@ -17,8 +16,8 @@ use crate::states::Captures;
 /// The node's status, which can be read without asking the event loop. Each value is correct by
 /// itself, but two of them may come from different moments.
 ///
-/// It extends the [`node::Status`] that every system has, whose `syncs`, `contacts` and `traffic`
-/// read as its own fields. A [`NodeSet`] here has the [seats](seat) of members.
+/// It extends the [`node::Status`] that every system has, and dereferences to it.
+/// A [`NodeSet`] here has the [seats](seat) of members.
 #[derive(Debug, Default)]
 pub struct Status {
     /// The requests of continuous backups to the event loop.
@@ -70,49 +69,7 @@ impl Deref for Status {
     }
 }
 
-/// Defines methods that call those of [`node::Status`], so that they have a path in this crate.
-macro_rules! delegate {
-    ($($name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {$(
-        #[doc = concat!("Calls [`node::Status::", stringify!($name), "`].")]
-        pub fn $name(&self, $($argument: $type),*) $(-> $result)? {
-            self.node.$name($($argument),*)
-        }
-    )*};
-}
-
 impl Status {
-    delegate! {
-        set_ready();
-        is_ready() -> bool;
-        set_leader(term: u64, leader: Option<NodeId>);
-        term() -> u64;
-        leader() -> Option<NodeId>;
-        leader_changes() -> u64;
-        elections() -> Vec<Election>;
-        time_without_leader() -> Option<Duration>;
-        add_trace(trace: Trace);
-        traces() -> Vec<Trace>;
-        request_transfer(to: NodeId);
-        take_transfer() -> Option<NodeId>;
-        set_syncing(since: Option<Instant>);
-        notice_stall(limit: Duration) -> bool;
-    }
-
-    /// Waits until the node knows the members and the users.
-    pub async fn wait_until_ready(&self) {
-        self.node.wait_until_ready().await;
-    }
-
-    /// Sets the nodes that this node reaches, including itself.
-    pub fn set_connected(&self, nodes: NodeSet) {
-        self.node.set_connected(nodes.iter().collect());
-    }
-
-    /// Returns the numbers of the nodes that this node reaches, including itself.
-    pub fn connected_members(&self) -> Vec<NodeId> {
-        self.node.connected()
-    }
-
     /// Returns the voters that have started, without this member.
     pub fn other_started_voters(&self, node: NodeId) -> NodeSet {
         let directory = self.directory();

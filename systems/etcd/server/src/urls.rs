@@ -3,13 +3,11 @@
 
 use std::net::SocketAddr;
 
-use node::Url;
 pub use node::listeners::{Listener, Purpose};
-
-use crate::error::Error;
+use node::{Address, Error, Url};
 
 /// The URLs of a node. Each scheme decides about TLS, and a URL without one has TLS if the node has
-/// a certificate. An empty list stands for the addresses in the [`Config`](crate::Config).
+/// a certificate.
 #[derive(Clone, Debug, Default)]
 pub struct Urls {
     /// Where the node listens for clients. A port that is listed with both schemes accepts both.
@@ -35,6 +33,11 @@ impl Urls {
     /// two URLs need the same port.
     pub fn check(&self, has_client_tls: bool, has_peer_tls: bool) -> Result<(), Error> {
         self.listeners(has_client_tls, has_peer_tls).map(drop)
+    }
+
+    /// Returns the first address under which peers reach the node.
+    pub(crate) fn peer_address(&self) -> Option<&Address> {
+        self.advertise_peers.iter().find_map(Url::address)
     }
 
     /// Returns the ports at which a node with these URLs listens.

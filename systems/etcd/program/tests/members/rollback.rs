@@ -17,6 +17,8 @@ async fn an_older_copy_stops_and_can_be_replaced() {
     std::fs::rename(&copy, twin.data()).unwrap();
     let (code, output) = twin.run(&[&super::node::list([&a, &b, &twin])]);
     assert!(code == Some(2) && output.contains("is a copy of"), "{output}");
+    let (code, output) = twin.run(&[&format!("--initial-advertise-peer-urls={}", c.peer_url())]);
+    assert!(code == Some(2) && output.contains("is a copy of"), "{output}");
 
     c.lose_data();
     std::fs::rename(twin.data(), c.data()).unwrap();

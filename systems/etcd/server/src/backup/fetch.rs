@@ -7,8 +7,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::{AuthenticateRequest, RangeRequest, SnapshotRequest};
-use node::private;
 use node::tls::Tls;
+use node::{Error, private};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
@@ -17,7 +17,6 @@ use super::source::{Source, Trailer};
 use super::{bolt, export, salvage};
 use crate::channel::open_channel;
 use crate::earlier_formats::backup_1;
-use crate::error::Error;
 
 /// The time limit for the connection, and for the beginning of each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -68,11 +67,11 @@ impl Download {
         user: Option<&(String, String)>,
         progress: &mut dyn FnMut(u64, u64),
     ) -> Result<Download, Error> {
-        let refused = |status: Status| Error::Backup(format!("{url}: {}", explain(&status)));
+        let refused = |status: Status| Error::Config(format!("{url}: {}", explain(&status)));
         let folder = std::env::temp_dir();
         let unwritten = |error| {
             let folder = folder.display();
-            Error::Backup(format!(
+            Error::Config(format!(
                 "cannot write to {folder}: {error}. TMPDIR names another directory"
             ))
         };
@@ -103,7 +102,7 @@ impl Download {
     /// # Errors
     /// Fails if the log is damaged or incomplete, or if its order is neither Raft nor Zab.
     pub fn salvage(data: &Path) -> Result<Download, Error> {
-        let state = salvage::read(data).map_err(Error::Backup)?;
+        let state = salvage::read(data).map_err(Error::Config)?;
         let mut file = nameless_file(data).map_err(Error::System)?;
         let mut size = 0;
         for (piece, _) in export::write(state) {
@@ -118,10 +117,10 @@ impl Download {
     /// # Errors
     /// Fails if its checksum is wrong, or if the file cannot be written or is something else.
     pub fn save(&mut self, file: &Path) -> Result<(), Error> {
-        let unwritten = |error| Error::Backup(format!("cannot write {}: {error}", file.display()));
+        let unwritten = |error| Error::Config(format!("cannot write {}: {error}", file.display()));
         let source = Source::File(self.file.try_clone().map_err(unwritten)?, self.size);
         if !source.check_trailer().is_ok_and(|(trailer, _)| trailer == Trailer::Right) {
-            return Err(Error::Backup("the member's backup is incomplete or damaged".into()));
+            return Err(Error::Config("the member's backup is incomplete or damaged".into()));
         }
         save(&mut self.file, file).map_err(unwritten)
     }

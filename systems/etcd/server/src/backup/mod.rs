@@ -35,6 +35,7 @@ mod tests;
 use std::fs::File;
 use std::path::Path;
 
+use node::Error;
 use store::etcd::{Auth, Etcd, MAX_TTL};
 
 pub use export::write;
@@ -46,7 +47,6 @@ pub use schema::VERSION;
 use source::{Source, Trailer};
 
 use crate::earlier_formats::backup_1;
-use crate::error::Error;
 
 const MAY_LACK_WRITES: &str = "the database of a member that was killed lacks its last writes, \
     which only etcd's log has. Unless etcd has stopped cleanly, start it, and use `migrate`";
@@ -76,7 +76,7 @@ impl Backup {
     pub fn read(path: &Path, check: HashCheck) -> Result<Backup, Error> {
         let source = File::open(path).and_then(Source::open).map_err(|error| error.to_string());
         let backup = source.and_then(|source| Backup::decode(&source, check));
-        backup.map_err(|why| Error::Backup(format!("cannot restore {}: {why}", path.display())))
+        backup.map_err(|why| Error::Config(format!("cannot restore {}: {why}", path.display())))
     }
 
     /// Reads a backup that a member has sent.
@@ -86,7 +86,7 @@ impl Backup {
     pub fn from_download(download: Download) -> Result<Backup, Error> {
         let size = download.size();
         let backup = Backup::decode(&Source::File(download.file, size), HashCheck::Required);
-        backup.map_err(|why| Error::Backup(format!("cannot restore the member's backup: {why}")))
+        backup.map_err(|why| Error::Config(format!("cannot restore the member's backup: {why}")))
     }
 
     /// Returns the doubts about the file that an operator must know.
@@ -123,7 +123,7 @@ impl Backup {
         let revision = self.state.revision().saturating_add_unsigned(amount);
         if revision > MAX_REVISION {
             let most = MAX_REVISION - self.state.revision();
-            return Err(Error::Backup(format!("--bump-revision can be at most {most}")));
+            return Err(Error::Config(format!("--bump-revision can be at most {most}")));
         }
         self.state.restart_history_at(revision);
         Ok(())

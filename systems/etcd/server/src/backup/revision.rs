@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use api::etcd::etcdserverpb::RangeRequest;
+use node::Error;
 use node::tls::Tls;
 
 use super::fetch::{explain, log_in, signed};
 use crate::channel::open_channel;
-use crate::error::Error;
 
 /// The time limit for the connection, and for each response.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -21,7 +21,7 @@ pub fn current_revision(
     tls: &Tls,
     user: Option<&(String, String)>,
 ) -> Result<i64, Error> {
-    let refused = |status| Error::Backup(format!("{url}: {}", explain(&status)));
+    let refused = |status| Error::Config(format!("{url}: {}", explain(&status)));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(Error::System)?.block_on(async {
         let channel = open_channel(tls, url, TIMEOUT)?;

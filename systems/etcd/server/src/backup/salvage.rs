@@ -12,7 +12,7 @@ use replica::{Command, Record, Replica, seat};
 use store::etcd::{self, Etcd};
 
 use crate::earlier_formats::log_1;
-use crate::replay::apply;
+use crate::replay::admits;
 
 /// Returns the state after all entries of a log. That includes those which the member did not know
 /// to be committed, because a lost leader may have acknowledged them.
@@ -46,7 +46,12 @@ fn replay<O: Order<Command = Command<etcd::Command>>>(
     let mut replica = Replica::<O, Etcd>::new(seat(NodeId(owner.node)), NodeSet::EMPTY, order);
     let opened = Log::open(data, owner, |frame| {
         let records: Vec<_> = postcard::from_bytes(frame).map_err(|why| why.to_string())?;
-        records.into_iter().try_for_each(|record| apply(&mut replica, record))
+        for record in records {
+            if admits(&replica, &record)? {
+                replica.recover(record);
+            }
+        }
+        Ok(())
     });
     opened.map_err(|why| why.to_string())?;
     let last_slot = replica.order().last_slot();

@@ -63,6 +63,8 @@ pub(crate) use transport::authority::fuzz;
 pub use crate::retention::Retention;
 pub use crate::tokens::JwtKeys;
 
+use node::Error;
+use node::listeners::Ports;
 use routing::{connection, http};
 use shared::tasks::spawn;
 use tokio::time::timeout;
@@ -72,8 +74,6 @@ use transport::authority::Connection;
 use transport::connections::{self, Listener, Slot, Stream};
 use transport::handshake::Acceptor;
 
-use crate::error::Error;
-use crate::ports::Ports;
 use crate::urls::Purpose;
 
 /// The time that a client has to begin with a request or the preface of HTTP/2.

@@ -12,12 +12,13 @@ use node::log::{Identity, Log};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{self, Raft};
 use protocols_order::zab::{self, Zab};
+use replica::joiner::Place;
 use replica::{Command, Machine, Member, MemberChange, Record};
 use store::etcd::{self, Etcd};
 
 use crate::log;
+use crate::maps::map_of;
 use crate::order::StoreOrder;
-use crate::place::Place;
 
 type Ordered = Command<etcd::Command>;
 
@@ -38,11 +39,12 @@ pub fn place_in_log(data: &Path) -> Option<Place> {
             let zab::Record::Transactions { entries, .. } = record else { return None };
             entries.iter().filter_map(|entry| entry.content.command()).find_map(founders)
         }),
-        // Every version that has these protocols saves the place, and a liar's proposal in the log
-        // could name any founders.
+        // A folder of these protocols always has its place, and a liar's proposal in the log could
+        // name any founders.
         StoreOrder::Viewstamped | StoreOrder::Pbft | StoreOrder::HotStuff => None,
     };
-    Some(Place::new(owner.cluster, NodeId(owner.node), members?))
+    let members = map_of(members?);
+    Some(Place { cluster: owner.cluster, node: NodeId(owner.node), members, has_joined: false })
 }
 
 /// Reads the log up to the first record that names members, and returns them.

@@ -11,7 +11,7 @@ use node::{Address, Url, private};
 use replica::Directory;
 
 use crate::log;
-use crate::place::Place;
+use crate::place::load_place;
 use crate::urls::Urls;
 
 /// The file in the data folder that holds the copy.
@@ -44,9 +44,15 @@ pub fn knows_members(data: &Path) -> bool {
 pub fn saved_peer_address(data: &Path) -> Option<Address> {
     let me = NodeId(log::store_owner(data)?.node);
     let directory = AddressBook::new(data).load().unwrap_or_default();
-    let urls = directory.get(me).into_iter().flat_map(|member| &member.peers);
-    let first = || Place::load(data).ok()??.own_address().cloned();
-    urls.filter_map(|url| Address::from_url(url)).next().or_else(first)
+    let place = load_place(data).ok().flatten().unwrap_or_default();
+    let entries = directory.get(me).into_iter().chain(place.members.get(&place.node));
+    entries.flat_map(|member| &member.peers).find_map(|url| Address::from_url(url))
+}
+
+/// Returns the peer URLs of all members that the node with this data folder knew when it last ran.
+pub fn saved_peer_urls(data: &Path) -> Vec<String> {
+    let directory = AddressBook::new(data).load().unwrap_or_default();
+    directory.members().flat_map(|(_, member)| member.peers.clone()).collect()
 }
 
 /// Returns the URLs that the node with this data folder and this address for peers advertised when

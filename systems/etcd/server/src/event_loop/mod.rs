@@ -1,14 +1,13 @@
 //! What the store adds to a [`node::EventLoop`]: its members, and what it observes of them.
 
 mod address_book;
-pub(crate) mod copies;
 mod members;
 mod observer;
 
 use node::request_queue::RequestQueue;
 use replica::{Machine, Operation};
 
-pub use address_book::{knows_members, saved_peer_address, saved_urls};
+pub use address_book::{knows_members, saved_peer_address, saved_peer_urls, saved_urls};
 pub(crate) use members::setup;
 pub(crate) use observer::StoreObserver;
 

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
+use model::NodeId;
 use model::order::Order;
-use model::{NodeId, NodeSet};
-use node::peers::Question;
+use node::peers::{CloseReason, PeerEvent, Question};
 use node::{Event, Observer};
+use replica::joiner::Roster;
 use replica::{Directory, Machine, Membership, Operation};
+use tracing::info;
 
 use super::address_book::AddressBook;
 use crate::config::Config;
-use crate::event::{NodeEvent, log_members};
-use crate::roster;
 use crate::status::Status;
 
 /// Passes what the member knows to the status, the address book and the operator.
@@ -20,7 +20,7 @@ pub(crate) struct StoreObserver<F> {
     cluster: u64,
     me: NodeId,
     status: Arc<Status>,
-    events: Sender<NodeEvent>,
+    events: Sender<Event>,
     /// Sees every new state of the machine.
     observe: F,
     address_book: AddressBook,
@@ -29,14 +29,9 @@ pub(crate) struct StoreObserver<F> {
 }
 
 impl<F> StoreObserver<F> {
-    pub fn new(
-        config: &Config,
-        status: Arc<Status>,
-        events: Sender<NodeEvent>,
-        observe: F,
-    ) -> Self {
+    pub fn new(config: &Config, status: Arc<Status>, events: Sender<Event>, observe: F) -> Self {
         let (cluster, me, address_book) =
-            (config.cluster, config.me, AddressBook::new(&config.data));
+            (config.cluster(), config.me(), AddressBook::new(&config.data));
         StoreObserver { cluster, me, status, events, observe, address_book, followed: 0 }
     }
 
@@ -47,15 +42,7 @@ impl<F> StoreObserver<F> {
         self.followed = directory.changes();
         _ = self.address_book.save(directory); // The log notices a disk that fails.
         self.status.set_directory(directory.clone());
-        let numbers = || directory.members().map(|(node, _)| node);
-        if numbers().all(|node| node.index() < NodeSet::CAPACITY) {
-            let (voters, learners) = (directory.voters(), directory.learners());
-            _ = self.events.send(NodeEvent::Members { voters, learners });
-        } else {
-            let is_learner = |node: &NodeId| directory.get(*node).is_some_and(|it| it.is_learner);
-            let (learners, voters): (Vec<_>, Vec<_>) = numbers().partition(is_learner);
-            log_members(&voters, &learners);
-        }
+        log_members(directory);
     }
 }
 
@@ -66,13 +53,30 @@ where
     O: Order<Command = replica::Command<M::Command>, Record: Send, Base: Send>,
 {
     fn report(&mut self, event: Event) {
-        _ = self.events.send(event.into()); // The receiver may be gone.
+        match event {
+            Event::Peers(
+                event @ (PeerEvent::Disconnected(.., CloseReason::WrongCluster(_))
+                | PeerEvent::InboundClosed(.., CloseReason::WrongCluster(_))),
+            ) => info!(
+                event = "peers",
+                "{event}. Founders need the same --initial-cluster, token and backup; a node that \
+                 joins needs an empty directory and --initial-cluster-state existing, or --join"
+            ),
+            event => _ = self.events.send(event), // The receiver may be gone.
+        }
     }
 
     fn ask(&mut self, question: Question) {
         // The store knows only the empty question.
         if question.bytes.is_empty() {
-            question.answer(&roster::answer(self.cluster, self.me, &self.status));
+            let roster = Roster {
+                cluster: self.cluster,
+                node: self.me,
+                leads: self.status.leader() == Some(self.me),
+                applied: self.status.applied_slot(),
+                directory: Directory::clone(&self.status.directory()),
+            };
+            question.answer(&serde_json::to_vec(&roster).expect("A roster is valid JSON."));
         }
     }
 
@@ -92,4 +96,18 @@ where
     fn is_update(&self, call: &Operation<M::Command, M::Query>) -> bool {
         matches!(call, Operation::Update(_))
     }
+}
+
+fn log_members(directory: &Directory) {
+    let numbers = directory.members().map(|(node, _)| node.0);
+    let (learners, voters): (Vec<_>, Vec<_>) =
+        numbers.partition(|number| directory.is_learner(NodeId(*number)));
+    let names = |numbers: &[u16]| {
+        Vec::from_iter(numbers.iter().map(|number| NodeId(*number).to_string())).join(" ")
+    };
+    let mut text = format!("the members are {{{}}}", names(&voters));
+    if !learners.is_empty() {
+        text += &format!(", and {{{}}} without a vote", names(&learners));
+    }
+    info!(event = "members", ?voters, ?learners, "{text}");
 }

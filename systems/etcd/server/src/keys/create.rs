@@ -5,11 +5,10 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use model::{NodeId, NodeSet};
-use node::private;
 use node::tls::Pins;
+use node::{Error, private};
 
 use super::file::{MemberKeys, NodeKeys, Scheme};
-use crate::error::Error;
 use crate::order::StoreOrder;
 
 /// Writes a private file for each node to a folder, and returns their common fingerprint.
@@ -58,7 +57,7 @@ fn public_key(secret: [u8; 32], scheme: Scheme) -> Result<Vec<u8>, Error> {
 
 #[cfg(not(feature = "all-engines"))]
 fn public_key(_: [u8; 32], _: Scheme) -> Result<Vec<u8>, Error> {
-    Err(Error::not_built("signatures"))
+    Err(crate::order::not_built("signatures"))
 }
 
 fn write(folder: &Path, all: &[NodeKeys]) -> io::Result<()> {

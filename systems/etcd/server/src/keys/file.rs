@@ -24,11 +24,10 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use model::NodeId;
+use node::Error;
 use node::tls::{Ciphers, Credentials, Pins};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-
-use crate::error::Error;
 
 const MAGIC: &[u8; 8] = b"SYNODKEY";
 const VERSION: u32 = 1;

@@ -12,9 +12,12 @@ use api::etcd::etcdserverpb::{PutRequest, RangeRequest};
 use model::NodeId;
 use node::log::{Identity, Log, damage};
 use node::{Engine, Protocol};
-use server::{Addresses, Config, Error, NodeEvent, StoreOrder};
+use node::{Error, Event};
+use server::{Addresses, Config, StoreOrder};
 use tokio::sync::oneshot;
 use tonic::transport::Endpoint;
+
+use crate::members::node::founder;
 
 const IDENTITY: Identity = Identity { cluster: 7, node: 0, engine: Engine::new(0, Protocol::Raft) };
 
@@ -56,13 +59,13 @@ fn serve_over(
 ) -> Result<String, Error> {
     let [clients, peers] = [ports::reserve_address(), ports::reserve_address()];
     let members = vec![Addresses { clients: clients.into(), peers: peers.into() }];
-    let usual = Config::founder(NodeId(0), IDENTITY.cluster, members, data.into());
+    let usual = founder(NodeId(0), IDENTITY.cluster, members, data.into());
     let config = Config { checkpoint_bytes: 4096, order, wal_folder: wal.map(Into::into), ..usual };
     let ((stop, stopped), (sender, events)) = (oneshot::channel::<()>(), mpsc::channel());
     let run = move || server::serve(config, sender, async { _ = stopped.await });
     let node = thread::spawn(run);
     let mut content = String::new();
-    if events.iter().any(|event| matches!(event, NodeEvent::Ready)) {
+    if events.iter().any(|event| matches!(event, Event::Ready)) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         content = runtime.block_on(async {
             let endpoint = Endpoint::from_shared(format!("http://{clients}")).unwrap();
@@ -87,7 +90,7 @@ fn refusal(data: &Path, wal: Option<&Path>) -> String {
     let error = serve(data, wal, &[]).expect_err("The node does not start.");
     let is_refusal = matches!(&error, Error::Log(error) if error.damaged_file().is_none());
     assert!(is_refusal && !error.to_string().contains("damaged"), "{error}");
-    error.to_string()
+    server::explain_error(&error, StoreOrder::Raft)
 }
 
 #[test]
@@ -119,7 +122,7 @@ fn a_log_of_zab_and_one_of_raft_are_refused_by_the_other_protocol() {
     let reason = refusal(copy_of("v3-zab").path(), None);
     assert!(reason.contains("that of zab") && reason.contains("--order"), "{reason}");
     let error = serve_over(StoreOrder::Zab, copy_of("v3").path(), None, &[]).unwrap_err();
-    assert!(error.to_string().contains("--order"), "{error}");
+    assert!(server::explain_error(&error, StoreOrder::Zab).contains("--order"), "{error}");
 }
 
 #[test]

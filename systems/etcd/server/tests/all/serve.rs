@@ -11,12 +11,13 @@ use std::thread::{self, JoinHandle};
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest};
 use model::NodeId;
-use server::{Addresses, Config, DEFAULT_QUOTA, Error, Listen, NodeEvent};
+use node::{Address, Error, Event, Location};
+use server::{Addresses, Config, DEFAULT_QUOTA};
 use tokio::sync::oneshot;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::members::node::{TIMEOUT, eventually};
+use crate::members::node::{TIMEOUT, eventually, founder};
 
 /// A running node. Dropping `stop` stops it.
 struct Node {
@@ -38,7 +39,7 @@ fn start(members: &[Addresses], node: usize, data: &Path) -> Node {
 fn start_with_quota(members: &[Addresses], node: usize, data: &Path, quota: u64) -> Node {
     let data = data.join(format!("n{node}"));
     let me = NodeId(node as u16);
-    start_with(Config { quota, ..Config::founder(me, 7, members.to_vec(), data) })
+    start_with(Config { quota, ..founder(me, 7, members.to_vec(), data) })
 }
 
 fn start_with(config: Config) -> Node {
@@ -49,7 +50,7 @@ fn start_with(config: Config) -> Node {
             let _ = stopped.await;
         })
     });
-    let is_listening = |event| matches!(event, NodeEvent::Listening { .. });
+    let is_listening = |event| matches!(event, Event::Recovered(_));
     assert!(events.iter().any(is_listening), "The node starts.");
     Node { stop, thread }
 }
@@ -132,7 +133,7 @@ fn a_checkpoint_replaces_the_beginning_of_the_log() {
     };
     let large = "x".repeat(1 << 20);
 
-    let usual = Config::founder(NodeId(0), 7, members.clone(), data.path().join("n0"));
+    let usual = founder(NodeId(0), 7, members.clone(), data.path().join("n0"));
     let nodes = vec![start_with(Config { checkpoint_bytes: 16 << 20, ..usual })];
     runtime.block_on(async {
         put(&members[0], "first", "1").await;
@@ -200,10 +201,10 @@ fn a_node_listens_at_a_unix_socket_and_for_metrics() {
     // An earlier process has left its socket.
     drop(std::os::unix::net::UnixListener::bind(&file).expect("A socket can be created."));
     let metrics = ports::reserve_address();
-    let listen =
-        Listen { sockets: vec![file.clone()], metrics: vec![metrics], ..Listen::default() };
-    let usual = Config::founder(NodeId(0), 7, members.clone(), data.path().join("n0"));
-    let node = start_with(Config { listen, ..usual });
+    let mut config = founder(NodeId(0), 7, members.clone(), data.path().join("n0"));
+    config.urls.listen_clients[0].location = Location::Socket(file.clone());
+    config.urls.listen_metrics.push(Address::from(metrics).into());
+    let node = start_with(config);
     let mut socket = UnixStream::connect(&file).expect("The node listens.");
     let request = b"GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     socket.write_all(request).expect("The node reads.");

@@ -42,15 +42,15 @@ impl EtcdService {
         let EtcdService { status, config, queue, .. } = self;
         let has_problem = status.has_no_space() || status.health().problem().is_some();
         let directory = status.directory();
-        let connected = status.connected_members();
-        let is_connected = |member| member == config.me || connected.contains(&member);
+        let connected = status.connected();
+        let is_connected = |member| member == config.me() || connected.contains(&member);
         let reaches_leader = status.leader().is_some_and(is_connected);
         let is_ready = status.is_ready() && reaches_leader && !status.is_corrupt();
         let reached = directory.members().filter(|(member, _)| is_connected(*member)).count();
         let mut metrics = Metrics::new("etcd");
         metrics.probes(is_ready, is_ready && !has_problem);
         metrics.members(directory.members().count(), reached);
-        metrics.node(status, queue, status.leader() == Some(config.me));
+        metrics.node(status, queue, status.leader() == Some(config.me()));
         let help = "The release whose formats the cluster has, as far as this node knows.";
         metrics.gauge("cluster_version", help, status.version().0.into());
         if config.holds_upgrade {
@@ -81,7 +81,7 @@ impl Scrape {
         let EtcdService { status, config, queue, .. } = &self.0;
         let (leader, directory, applied) =
             (status.leader(), status.directory(), status.applied_slot());
-        let (leads, learns) = (leader == Some(config.me), directory.is_learner(config.me));
+        let (leads, learns) = (leader == Some(config.me()), directory.is_learner(config.me()));
         out.gauge("etcd_server_has_leader", "1 if a leader is known.", leader.is_some().into())?;
         out.gauge("etcd_server_is_leader", "1 if this member leads.", leads.into())?;
         out.gauge("etcd_server_is_learner", "1 if this member is a learner.", learns.into())?;
@@ -158,7 +158,7 @@ impl Scrape {
 
 impl fmt::Debug for Scrape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Scrape").field(&self.0.config.me).finish()
+        f.debug_tuple("Scrape").field(&self.0.config.me()).finish()
     }
 }
 

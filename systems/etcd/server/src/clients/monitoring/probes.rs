@@ -149,12 +149,12 @@ impl EtcdService {
                 self.status.is_corrupt().then(|| "alarm activated: CORRUPT".into())
             }
             Check::Voter => {
-                let me = self.config.me;
+                let me = self.config.me();
                 if self.status.directory().is_learner(me) {
                     return Some("not supported for learner".into());
                 }
                 // Until then the old voters need their own majority, so none of them may go.
-                let awaits_vote = self.config.has_joined && !self.status.is_voter(me);
+                let awaits_vote = self.config.place.has_joined && !self.status.is_voter(me);
                 awaits_vote.then(|| "this node has joined, and does not vote yet".into())
             }
         }

@@ -64,7 +64,8 @@ impl EtcdService {
     pub(crate) fn alarms(&self) -> BTreeSet<Alarm> {
         let alarm = |kind, node| Alarm { kind, member: self.config.member_id(node) };
         let mut alarms = self.status.raised_alarms();
-        alarms.extend(self.status.lacks_space().then(|| alarm(AlarmKind::NoSpace, self.config.me)));
+        alarms
+            .extend(self.status.lacks_space().then(|| alarm(AlarmKind::NoSpace, self.config.me())));
         let directory = self.status.directory();
         let corrupt = directory.members().filter(|(node, _)| directory.is_corrupt(*node));
         alarms.extend(corrupt.map(|(node, _)| alarm(AlarmKind::Corrupt, node)));
@@ -100,7 +101,7 @@ impl EtcdService {
                 (AlarmKind::Corrupt, node) if self.markable_node(alarm).is_some() => {
                     self.change_alarms(Command::Member(MemberChange::ClearCorrupt(node))).await?;
                 }
-                (AlarmKind::NoSpace, node) if node == Some(self.config.me) => {
+                (AlarmKind::NoSpace, node) if node == Some(self.config.me()) => {
                     self.status.set_refused(false);
                 }
                 _ => {}
@@ -128,9 +129,7 @@ impl EtcdService {
     async fn wait_for_members(&self) {
         let slot = self.status.applied_slot();
         let all = async {
-            for node in
-                self.status.connected_members().into_iter().filter(|it| *it != self.config.me)
-            {
+            for node in self.status.connected().into_iter().filter(|it| *it != self.config.me()) {
                 while self.applied_slot_of(node).await.is_some_and(|applied| applied < slot) {
                     sleep(SPREAD_CHECK_INTERVAL).await;
                 }

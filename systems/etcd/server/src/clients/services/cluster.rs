@@ -61,7 +61,7 @@ impl Cluster for EtcdService {
         // The operator may stop the node next, and the change of the voters may need it.
         let status = &self.status.node;
         let may_stop =
-            || status.has_departed(node) || (node == self.config.me && status.is_dismissed());
+            || status.has_departed(node) || (node == self.config.me() && status.is_dismissed());
         if !holds_within(self.config.request_timeout(), may_stop).await {
             return Err(Error::TimedOut.into());
         }
@@ -137,7 +137,7 @@ impl EtcdService {
         decide(Admission {
             directory: &directory,
             is_ready: status.is_ready(),
-            connected: &status.connected_members(),
+            connected: &status.connected(),
             applied: status.applied_slot(),
             max_learners: self.config.max_learners,
             mutant: JoinerMutant::None,

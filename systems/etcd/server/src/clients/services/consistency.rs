@@ -29,7 +29,7 @@ impl EtcdService {
             }
             // A member that does not respond is compared the next time.
             let Ok((equal, different)) = self.compare_with_members().await else { continue };
-            let nodes = self.config.members.len();
+            let nodes = self.config.place.members.len();
             if let Some(liars) = self.order().byzantine_quorum(nodes).map(|quorum| nodes - quorum) {
                 self.judge_own_state(equal.len() - 1, &different, liars);
                 continue;
@@ -53,7 +53,7 @@ impl EtcdService {
             self.status.set_diverged(true);
             return error!(
                 event = "corrupt",
-                member = self.config.me.0,
+                member = self.config.me().0,
                 "the state of this node differs from that of {} others, so it refuses requests: \
                  stop it, and begin a new cluster with a backup of another node",
                 different.len()
@@ -75,9 +75,9 @@ impl EtcdService {
     /// whose state differs.
     async fn compare_with_members(&self) -> Result<(Vec<NodeId>, Vec<NodeId>), Status> {
         let own = self.checksum(0, Etcd::checksum).await?;
-        let (mut equal, mut different) = (vec![self.config.me], Vec::new());
+        let (mut equal, mut different) = (vec![self.config.me()], Vec::new());
         for (node, member) in self.status.directory().members() {
-            if node == self.config.me {
+            if node == self.config.me() {
                 continue;
             }
             let other = match self.checksum_of(member, own.hash_revision).await {

@@ -67,7 +67,7 @@ impl Maintenance for EtcdService {
             raft_applied_index: status.applied_slot(),
             errors,
             storage_version: VERSION.to_string(),
-            is_learner: status.directory().is_learner(self.config.me),
+            is_learner: status.directory().is_learner(self.config.me()),
             ..StatusResponse::default()
         }))
     }
@@ -151,7 +151,7 @@ impl Maintenance for EtcdService {
                 "etcdserver: a leader cannot hand over with --order {order}: the turns are fixed"
             )));
         }
-        if self.status.leader() != Some(self.config.me) {
+        if self.status.leader() != Some(self.config.me()) {
             return Err(Error::NotLeader.into());
         }
         let target = self.config.node(request.into_inner().target_id);

@@ -117,7 +117,7 @@ impl EtcdService {
     /// Returns whether this node does the chores of the cluster. That is the leader, unless it may
     /// lie: then every node does them.
     pub(crate) fn does_chores(&self) -> bool {
-        self.order().is_byzantine() || self.status.leader() == Some(self.config.me)
+        self.order().is_byzantine() || self.status.leader() == Some(self.config.me())
     }
 
     pub(crate) fn header(&self) -> Header {
@@ -262,7 +262,7 @@ impl EtcdService {
 
 /// Returns the header of a node's responses, without a term.
 pub fn header(config: &Config) -> Header {
-    let (cluster_id, member_id) = (config.cluster, config.member_id(config.me));
+    let (cluster_id, member_id) = (config.cluster(), config.member_id(config.me()));
     Header { cluster_id, member_id, raft_term: 0 }
 }
 

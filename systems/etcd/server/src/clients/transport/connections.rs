@@ -5,13 +5,12 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use node::listeners::Socket;
 use rustix::net::{RecvFlags, recv};
 use rustix::process::{Resource, getrlimit};
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio_util::either::Either;
-
-use crate::ports::Socket;
 
 /// The number of file descriptors that clients may not use: 32 for unidentified connections at the
 /// peers' port, 16 for eight peers, 8 for the log, 8 for polls and the standard streams, and half

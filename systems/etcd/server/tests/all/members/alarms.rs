@@ -75,7 +75,7 @@ fn nospace_stops_the_puts_of_all_members_until_it_is_disarmed() {
 fn corrupt_can_be_raised_for_a_member_and_for_any_id() {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let config = config(&[addresses()], 0, data.path());
-    let own = config.member_id(config.me);
+    let own = config.member_id(config.me());
     let node = Node::start(config);
     for id in [own, 123] {
         assert_eq!(alarm(&runtime, &node, Activate, AlarmType::Corrupt, id), [id]);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use api::etcd::etcdserverpb::watch_client::WatchClient;
 use api::etcd::etcdserverpb::watch_request::RequestUnion;
 use api::etcd::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
-use server::NodeEvent;
+use node::Event;
 use tonic::codegen::tokio_stream;
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
@@ -51,7 +51,7 @@ fn watch_through_elections() -> bool {
     let number = members.iter().position(|member| *member == other.own).expect("It is a member.");
     survivor.events.try_iter().for_each(drop);
     other.stop().and(leader.stop()).expect("The nodes stop without an error.");
-    survivor.wait_for(|event| matches!(event, NodeEvent::Leader { leader: None, .. }));
+    survivor.wait_for(|event| matches!(event, Event::Leader { leader: None, .. }));
     let again = config(&members, number as u16, data.path());
     let other = std::thread::spawn(|| Node::start(again));
     let new = runtime.block_on(watch(channel.clone()));

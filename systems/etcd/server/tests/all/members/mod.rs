@@ -8,14 +8,16 @@ mod tls;
 
 use std::time::Duration;
 
+use ::node::Error;
 use ::node::tls::Tls;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{MemberAddRequest, MemberUpdateRequest, PutRequest, RangeRequest};
 use model::NodeId;
-use server::{Config, Error, Founder, JoinVia, Listen, Retention};
+use served::Exit;
+use server::{Config, Founder, Retention};
 
-use node::{Node, addresses, config, eventually, found, runtime};
+use node::{Node, addresses, config, eventually, found, join, runtime};
 
 /// One node becomes three, and then all of the first members leave, the leader among them.
 #[test]
@@ -32,7 +34,10 @@ fn a_cluster_grows_and_replaces_its_leader() {
 
     second.remove(&runtime, 0);
     let end = first.thread.join().expect("The node does not panic.");
-    assert!(matches!(end, Err(Error::Removed)), "The removed leader stops by itself: {end:?}");
+    assert!(
+        matches!(end, Err(Error::Exit(Exit::Removed))),
+        "The removed leader stops by itself: {end:?}"
+    );
     second.put(&runtime, "two");
     assert!(third.has(&runtime, "two"));
 
@@ -50,9 +55,8 @@ fn a_member_that_has_joined_is_ready_only_once_it_votes() {
     let data = tempfile::tempdir().expect("A folder can be created.");
     let founders = [addresses()];
     let [first] = found(&founders, data.path());
-    let via = JoinVia { members: vec![first.own.clients.clone()], user: None };
     let folder = data.path().join("n1");
-    let joined = server::join(&folder, addresses(), Listen::default(), &via, Tls::default());
+    let joined = join(&first, &addresses(), &folder, Tls::default());
     first.stop().expect("The node stops without an error.");
     let second = Node::start(joined.expect("The cluster accepts the node."));
     let probe = second.http_get("/readyz/non_learner");
@@ -89,10 +93,12 @@ fn a_member_that_is_added_before_the_first_election_follows_the_founders() {
 fn a_founder_that_has_moved_is_found_after_a_restart() {
     let (runtime, data) = (runtime(), tempfile::tempdir().expect("A folder can be created."));
     let old = [addresses(), addresses()];
-    let names = [(NodeId(0), "a".to_string()), (NodeId(1), "b".to_string())];
-    let named = |members, node| Config {
-        names: names.clone().into(),
-        ..config(members, node, data.path())
+    let named = |members, node| {
+        let mut config = config(members, node, data.path());
+        for (member, name) in config.place.members.values_mut().zip(["a", "b"]) {
+            member.name = name.into();
+        }
+        Config { name: Some(config.place.members[&config.me()].name.clone()), ..config }
     };
     let nodes = [0, 1].map(|node| Node::start(named(&old, node)));
     let new = [old[0].clone(), addresses()];
@@ -122,7 +128,7 @@ fn a_member_without_its_data_is_refused_and_joins_again() {
     let folder = data.path().join("n2");
     std::fs::remove_dir_all(&folder).expect("The folder can be removed.");
     let end = start(2).thread.join().expect("The node does not panic.");
-    assert!(matches!(end, Err(Error::LostData { .. })), "{end:?}");
+    assert!(matches!(end, Err(Error::Exit(Exit::LostData { .. }))), "{end:?}");
 
     let new = Node::join(&first, members[2].clone(), &folder);
     new.wait_for_members(&[0, 1, 3]);
@@ -175,8 +181,8 @@ fn members_with_different_states_are_noticed() {
             let corrupt_check_interval = Duration::from_millis(100);
             let usual = config(&members, node as u16, data.path());
             let founder = Founder {
-                node: usual.me,
-                cluster: usual.cluster,
+                node: usual.me(),
+                cluster: usual.cluster(),
                 founders: members.len(),
                 order: usual.order,
             };

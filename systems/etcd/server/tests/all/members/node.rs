@@ -14,9 +14,12 @@ use api::etcd::etcdserverpb::{
     MemberListRequest, MemberRemoveRequest, PutRequest, RangeRequest, SnapshotRequest,
     StatusRequest,
 };
-use model::{NodeId, NodeSet};
+use model::NodeId;
 use node::tls::Tls;
-use server::{Addresses, Config, Error, Listen, NodeEvent, open_channel};
+use node::{Error, Event, Url};
+use replica::joiner::Intent;
+use server::{Addresses, Config, JoinVia, Urls, open_channel};
+use startup::PlaceError;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use tonic::transport::Channel;
@@ -30,7 +33,7 @@ pub struct Node {
     pub data: PathBuf,
     tls: Tls,
     stop: oneshot::Sender<()>,
-    pub events: Receiver<NodeEvent>,
+    pub events: Receiver<Event>,
     pub thread: JoinHandle<Result<(), Error>>,
 }
 
@@ -38,7 +41,10 @@ impl Node {
     pub fn start(config: Config) -> Node {
         let (stop, stopped) = oneshot::channel::<()>();
         let (sender, events) = mpsc::channel();
-        let own = config.own_addresses().expect("It is a member.").clone();
+        let address = |urls: &[Url]| urls[0].address().expect("It is a port.").clone();
+        let Urls { advertise_clients, advertise_peers, .. } = &config.urls;
+        let own =
+            Addresses { clients: address(advertise_clients), peers: address(advertise_peers) };
         let (data, tls) = (config.data.clone(), config.tls.clone());
         let thread = thread::spawn(move || {
             server::serve(config, sender, async {
@@ -46,13 +52,13 @@ impl Node {
             })
         });
         let node = Node { own, data, tls, stop, events, thread };
-        node.wait_for(|event| matches!(event, NodeEvent::Listening { .. }));
+        node.wait_for(|event| matches!(event, Event::Recovered(_)));
         node
     }
 
     /// Waits for an event of the node.
     #[track_caller]
-    pub fn wait_for(&self, is_wanted: impl Fn(NodeEvent) -> bool) {
+    pub fn wait_for(&self, is_wanted: impl Fn(Event) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
         let next = || self.events.recv_timeout(deadline - Instant::now()).ok();
         assert!(std::iter::from_fn(next).any(is_wanted), "The event comes in time.");
@@ -60,21 +66,21 @@ impl Node {
 
     /// Joins the cluster of another node, in the way in which that one speaks to its members.
     pub fn join(other: &Node, own: Addresses, data: &Path) -> Node {
-        let joined = server::join(
-            data,
-            own,
-            Listen::default(),
-            &server::JoinVia { members: vec![other.own.clients.clone()], user: None },
-            other.tls.clone(),
-        );
+        let joined = join(other, &own, data, other.tls.clone());
         Node::start(joined.expect("The cluster accepts the node."))
     }
 
     /// Waits until the node knows exactly these members.
     pub fn wait_for_members(&self, wanted: &[u16]) {
-        let wanted: NodeSet = wanted.iter().copied().map(NodeId).collect();
-        let is_it = |event| matches!(event, NodeEvent::Members { voters, .. } if voters == wanted);
-        self.wait_for(is_it);
+        let id = |node: &u16| config(&[], *node, Path::new("")).member_id(NodeId(*node));
+        let wanted = Vec::from_iter(wanted.iter().map(id));
+        let runtime = runtime();
+        let mut cluster = ClusterClient::new(runtime.block_on(async { self.channel() }));
+        eventually("the members", || {
+            let list = cluster.member_list(MemberListRequest { linearizable: false });
+            let members = runtime.block_on(list).ok()?.into_inner().members;
+            members.iter().map(|member| &member.id).eq(&wanted).then_some(())
+        });
     }
 
     pub fn stop(self) -> Result<(), Error> {
@@ -146,7 +152,7 @@ impl Node {
 pub fn found<const N: usize>(members: &[Addresses; N], data: &Path) -> [Node; N] {
     let nodes = std::array::from_fn(|node| Node::start(config(members, node as u16, data)));
     for node in &nodes {
-        node.wait_for(|event| matches!(event, NodeEvent::Ready));
+        node.wait_for(|event| matches!(event, Event::Ready));
     }
     nodes
 }
@@ -164,8 +170,34 @@ pub fn eventually<T>(what: &str, mut find: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// Returns the configuration of a node that has joined the cluster of another one.
+pub fn join(other: &Node, own: &Addresses, data: &Path, tls: Tls) -> Result<Config, PlaceError> {
+    let config = Config { urls: urls(own), tls, ..Config::new(data.into()) };
+    let intent = Intent::Join(vec![other.own.clients.to_string()]);
+    Ok(Config { place: server::find_place(&config, intent, &JoinVia::default())?, ..config })
+}
+
+/// Returns the configuration of one of the founders with these addresses.
+pub fn founder(me: NodeId, cluster: u64, members: Vec<Addresses>, data: PathBuf) -> Config {
+    let place = Addresses::place(me, cluster, &members);
+    let urls = members.get(me.index()).map(urls).unwrap_or_default();
+    Config { place, urls, ..Config::new(data) }
+}
+
+pub fn urls(own: &Addresses) -> Urls {
+    let clients = vec![Url::from(own.clients.clone())];
+    let peers = vec![Url::from(own.peers.clone())];
+    Urls {
+        listen_clients: clients.clone(),
+        listen_peers: peers.clone(),
+        advertise_clients: clients,
+        advertise_peers: peers,
+        ..Urls::default()
+    }
+}
+
 pub fn config(members: &[Addresses], node: u16, data: &Path) -> Config {
-    Config::founder(NodeId(node), 7, members.to_vec(), data.join(format!("n{node}")))
+    founder(NodeId(node), 7, members.to_vec(), data.join(format!("n{node}")))
 }
 
 /// Returns addresses that no other test gets.

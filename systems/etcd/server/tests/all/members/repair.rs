@@ -5,8 +5,8 @@ use std::time::Duration;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use api::etcd::etcdserverpb::{RangeRequest, SnapshotRequest};
+use node::Event;
 use node::log::damage;
-use server::NodeEvent;
 use tokio::time::timeout;
 
 use super::node::{Node, addresses, config, found, runtime};
@@ -49,7 +49,7 @@ fn a_damaged_majority_waits_for_the_last_copy_of_a_write() {
     damage::flip_bit(&data.path().join("n2"), 1).expect("The disk works.");
     let nodes = [damaged, start(2), start(intact_node)];
     for node in &nodes {
-        node.wait_for(|event| matches!(event, NodeEvent::Ready));
+        node.wait_for(|event| matches!(event, Event::Ready));
         assert!(node.has(&runtime, "key"));
     }
     nodes.into_iter().try_for_each(Node::stop).expect("The nodes stop without an error.");

@@ -6,12 +6,15 @@ use std::sync::Arc;
 use api::etcd::etcdserverpb::cluster_client::ClusterClient;
 use api::etcd::etcdserverpb::kv_client::KvClient;
 use api::etcd::etcdserverpb::{MemberAddRequest, MemberPromoteRequest, PutRequest, RangeRequest};
+use node::Event;
 use node::tls::{Credentials, Tls, TlsFiles};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use server::{Config, Error, Listen, NodeEvent, open_channel};
+use replica::joiner::{Intent, Refusal};
+use server::{Config, JoinVia, open_channel};
+use startup::PlaceError;
 use tonic::Status;
 
-use super::node::{Node, TIMEOUT, addresses, config, runtime};
+use super::node::{Node, TIMEOUT, addresses, config, join, runtime, urls};
 
 /// The size of a value that needs several records of TLS and several writes to a socket.
 const LARGE: usize = 1 << 20;
@@ -87,14 +90,8 @@ fn members_and_clients_identify_themselves() {
     for refused in [&stranger, &Tls::default()] {
         assert!(read_as(refused, &first).is_err());
         let folder = data.path().join("n2");
-        let joined = server::join(
-            &folder,
-            addresses(),
-            Listen::default(),
-            &server::JoinVia { members: vec![first.own.clients.clone()], user: None },
-            refused.clone(),
-        );
-        assert!(matches!(joined, Err(Error::Join(_))), "{joined:?}");
+        let joined = join(&first, &addresses(), &folder, refused.clone());
+        assert!(matches!(joined, Err(PlaceError::Refused(Refusal::NotAccepted(_)))), "{joined:?}");
     }
 
     other.certify(&folder);
@@ -118,10 +115,16 @@ fn an_added_member_needs_only_the_certificates_for_peers() {
     let added = runtime.block_on(cluster.member_add(request)).expect("The member is added.");
     let id = added.into_inner().member.expect("The response names it.").id;
 
-    let usual = Config { tls: with_peers("second"), ..config(&[], 1, data.path()) };
-    let place = server::claim_place(&usual.data, &url, &contact, &usual.tls);
-    let second = Node::start(place.expect("It gets its place.").configure(Some("b"), own, usual));
-    second.wait_for(|event| matches!(event, NodeEvent::Ready));
+    let usual = Config {
+        name: Some("b".into()),
+        urls: urls(&own),
+        tls: with_peers("second"),
+        ..Config::new(data.path().join("n1"))
+    };
+    let claim = Intent::Claim { own: url, others: contact };
+    let place = server::find_place(&usual, claim, &JoinVia::default());
+    let second = Node::start(Config { place: place.expect("It gets its place."), ..usual });
+    second.wait_for(|event| matches!(event, Event::Ready));
     second.put(&runtime, "key");
     runtime.block_on(cluster.member_promote(MemberPromoteRequest { id })).expect("It may vote.");
     first.stop().and(second.stop()).expect("The nodes stop without an error.");
@@ -138,8 +141,7 @@ fn members_make_their_own_certificates() {
     let tls = load(make("first"));
     let first = Node::start(Config { tls, ..config(&[addresses()], 0, data.path()) });
     let (own, folder) = (addresses(), data.path().join("n1"));
-    let contacts = &server::JoinVia { members: vec![first.own.clients.clone()], user: None };
-    let joined = server::join(&folder, own, Listen::default(), contacts, load(make("second")));
+    let joined = join(&first, &own, &folder, load(make("second")));
     let second = Node::start(joined.expect("The cluster accepts the node."));
     second.wait_for_members(&[0, 1]);
     second.put(&runtime, "key");

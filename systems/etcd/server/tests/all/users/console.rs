@@ -42,7 +42,7 @@ fn members_report_to_a_node_that_cannot_sign_tokens() {
     let signer = jwt_keys("ES256", "priv-key", &pair.serialize_pem());
     let checker = jwt_keys("ES256", "pub-key", &pair.public_key_pem());
     let nodes = Node::cluster(3, |config| {
-        config.jwt = Some(if config.me.0 == 0 { signer.clone() } else { checker.clone() });
+        config.jwt = Some(if config.me().0 == 0 { signer.clone() } else { checker.clone() });
     });
     let root = nodes[0].log_in("root", "secret").unwrap();
     let error = nodes[1].log_in("root", "secret").unwrap_err();

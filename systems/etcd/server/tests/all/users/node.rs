@@ -6,9 +6,10 @@ use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use node::Event;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use serde_json::{Value, json};
-use server::{Config, NodeEvent};
+use server::Config;
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tonic::Request;
@@ -53,7 +54,7 @@ impl Node {
         let (nodes, events): (Vec<Node>, Vec<_>) = (0..nodes).map(start).unzip();
         for events in &events {
             let mut events = std::iter::from_fn(|| events.recv_timeout(TIMEOUT).ok());
-            assert!(events.any(|event| matches!(event, NodeEvent::Ready)), "The node starts.");
+            assert!(events.any(|event| matches!(event, Event::Ready)), "The node starts.");
         }
         nodes[0].ok("", "auth/user/add", json!({ "name": "root", "password": "secret" }));
         nodes[0].ok("", "auth/user/grant", json!({ "user": "root", "role": "root" }));

@@ -94,7 +94,7 @@ fn an_outdated_jwt_is_refused_only_for_keys() {
 
 #[test]
 fn a_node_without_tokens_lets_nobody_log_in() {
-    let nodes = Node::cluster(2, |config| config.has_tokens = config.me.0 == 0);
+    let nodes = Node::cluster(2, |config| config.has_tokens = config.me().0 == 0);
     let root = nodes[0].log_in("root", "secret").unwrap();
     assert_eq!(nodes[1].log_in("root", "secret").unwrap_err(), WRONG_PASSWORD);
     assert_eq!(nodes[1].read(&root, "key").unwrap_err(), INVALID_TOKEN);

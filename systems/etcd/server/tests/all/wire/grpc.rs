@@ -134,7 +134,7 @@ async fn a_call_ends_at_its_deadline_whatever_it_waits_for() {
     let (data, members) = (tempfile::tempdir().unwrap(), members(2));
     let start = |me: u16| {
         let folder = data.path().join(me.to_string());
-        Node::start(Config::founder(NodeId(me), 7, members.clone(), folder))
+        Node::start(founder(NodeId(me), 7, members.clone(), folder))
     };
     let soon = &[("grpc-timeout", "200m")];
     let exceeded = status(Code::DeadlineExceeded, "context deadline exceeded");
@@ -169,7 +169,7 @@ async fn the_deepest_transaction_passes_through_peers_and_logs() {
     let (data, members) = (tempfile::tempdir().unwrap(), members(2));
     let start = |me: u16| {
         let folder = data.path().join(me.to_string());
-        let mut config = Config::founder(NodeId(me), 7, members.clone(), folder);
+        let mut config = founder(NodeId(me), 7, members.clone(), folder);
         config.limits.txn_operations = 1000;
         Node::start(config)
     };

@@ -14,13 +14,16 @@ use bytes::Bytes;
 use h2::SendStream;
 use h2::client::{ResponseFuture, SendRequest};
 use model::NodeId;
+use node::Event;
 use prost::Message;
-use server::{Addresses, Config, NodeEvent};
+use server::{Addresses, Config};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tonic::codegen::http::{HeaderMap, HeaderName, Request};
 use tonic::{Code, Status};
+
+use crate::members::node::founder;
 
 /// The time after which a test stops waiting for an event.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -45,7 +48,7 @@ impl Node {
 
     fn with(change: impl FnOnce(&mut Config)) -> Node {
         let data = tempfile::tempdir().unwrap();
-        let mut config = Config::founder(NodeId(0), 7, members(1), data.path().join("n0"));
+        let mut config = founder(NodeId(0), 7, members(1), data.path().join("n0"));
         change(&mut config);
         let mut node = Node::start(config);
         node._data = Some(data);
@@ -53,16 +56,13 @@ impl Node {
     }
 
     fn start(config: Config) -> Node {
+        let address = config.urls.ports().next().expect("The first port is for clients.");
         let (stop, stopped) = oneshot::channel::<()>();
         let (sender, events) = mpsc::channel();
         let thread = thread::spawn(move || {
             server::serve(config, sender, async { _ = stopped.await }).unwrap();
         });
-        let address = events.iter().find_map(|event| match event {
-            NodeEvent::Listening { clients, .. } => Some(clients),
-            _ => None,
-        });
-        let address = address.expect("The node starts.");
+        assert!(events.iter().any(|event| matches!(event, Event::Recovered(_))), "It starts.");
         Node { address, running: Some((stop, thread)), _data: None }
     }
 

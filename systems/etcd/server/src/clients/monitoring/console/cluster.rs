@@ -81,12 +81,12 @@ impl EtcdService {
         let now = admin::millis(SystemTime::now());
         let mut members = Vec::new();
         for (node, member) in self.status.directory().members() {
-            if is_ready || node == self.config.me {
+            if is_ready || node == self.config.me() {
                 members.push((node, member.clone()));
             }
         }
-        if members.iter().all(|(node, _)| *node != self.config.me) {
-            members.push((self.config.me, Member::default()));
+        if members.iter().all(|(node, _)| *node != self.config.me()) {
+            members.push((self.config.me(), Member::default()));
         }
         let mut asked = JoinSet::new();
         for (node, member) in members {
@@ -104,7 +104,12 @@ impl EtcdService {
 
     fn about(&self) -> Description {
         let config = &self.config;
-        Description { system: "etcd", cluster: config.cluster, me: config.me, needs_leader: true }
+        Description {
+            system: "etcd",
+            cluster: config.cluster(),
+            me: config.me(),
+            needs_leader: true,
+        }
     }
 
     fn own_report(&self, window: Window) -> NodeReport {
@@ -119,9 +124,9 @@ impl EtcdService {
             report.obstacle.get_or_insert_with(|| "it waits for the state of the cluster".into());
             return report;
         }
-        let connected = status.connected_members();
+        let connected = status.connected();
         report.unreachable = status.directory().members().map(|(node, _)| node).collect();
-        report.unreachable.retain(|node| *node != self.config.me && !connected.contains(node));
+        report.unreachable.retain(|node| *node != self.config.me() && !connected.contains(node));
         report.findings = self.alarms().into_iter().map(|it| self.describe_alarm(it)).collect();
         let gauges = [
             ("revision", status.revisions().0.max(1)),
@@ -163,10 +168,10 @@ impl EtcdService {
             name: if member.name.is_empty() { node.to_string() } else { member.name.clone() },
             role: role.into(),
             clients: client_urls(member).to_vec(),
-            is_connected: self.status.connected_members().contains(&node),
+            is_connected: self.status.connected().contains(&node),
             ..MemberState::default()
         };
-        let contact = if node == self.config.me {
+        let contact = if node == self.config.me() {
             Contact::Reported(Box::new(self.own_report(window)))
         } else {
             self.contact(&state, member, window).await
@@ -181,11 +186,11 @@ impl EtcdService {
         let (response, status) = tokio::join!(fetching, self.report_of(state.number, member));
         match response.ok().flatten() {
             Some(it) if it.status() == StatusCode::OK => {
-                Contact::from_answer(Some(it.body().as_ref()), self.config.cluster, state)
+                Contact::from_answer(Some(it.body().as_ref()), self.config.cluster(), state)
             }
             // Its port may serve only gRPC, or refuse this node's host or token.
             _ if status.is_some() => Contact::Unasked,
-            _ => Contact::from_answer(None, self.config.cluster, state),
+            _ => Contact::from_answer(None, self.config.cluster(), state),
         }
     }
 

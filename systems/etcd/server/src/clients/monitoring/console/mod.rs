@@ -66,7 +66,7 @@ impl EtcdService {
         let status = &self.status;
         // A node that is not ready may lack the users, so it shows nothing about other members.
         let is_ready = status.is_ready();
-        let members = self.member_reports(|node| is_ready || node == self.config.me).await;
+        let members = self.member_reports(|node| is_ready || node == self.config.me()).await;
         let directory = status.directory();
         let name = |node| directory.get(node).map_or_else(|| node.to_string(), |m| m.name.clone());
         let elections = status
@@ -78,7 +78,7 @@ impl EtcdService {
             let synced = trace.synced.map(micros);
             json!([trace.is_update, micros(trace.taken), synced, micros(trace.replied)])
         });
-        let others = directory.members().filter(|(node, _)| is_ready && *node != self.config.me);
+        let others = directory.members().filter(|(node, _)| is_ready && *node != self.config.me());
         let contacts = others.filter_map(|(node, member)| {
             let silence = status.contacts.silence(node)?;
             let millis = |time: Duration| time.as_millis() as u64;
@@ -88,17 +88,17 @@ impl EtcdService {
         let free = status.health().space().map(|space| space.free);
         let timeout = self.leader_timeout();
         let timeout = [timeout.start, timeout.end];
-        let named = directory.members().filter(|(node, _)| is_ready || *node == self.config.me);
+        let named = directory.members().filter(|(node, _)| is_ready || *node == self.config.me());
         let names = named.map(|(node, member)| (node.0.to_string(), member.name.clone().into()));
         json!({
             "is_ready": is_ready, "names": Value::Object(names.collect()),
-            "activity": admin::activity(self.config.me, &status.node),
+            "activity": admin::activity(self.config.me(), &status.node),
             "memory": node::metrics::resident_bytes(), "free": free,
             "watchers": self.watches.counts().1,
             "contacts": contacts.collect::<Vec<_>>(), "alarms": alarms.collect::<Vec<_>>(),
             "election_timeout": timeout.map(|time| time.as_millis() as u64),
-            "node": name(self.config.me), "version": VERSION,
-            "cluster": format!("{:x}", self.config.cluster),
+            "node": name(self.config.me()), "version": VERSION,
+            "cluster": format!("{:x}", self.config.cluster()),
             "term": status.term(), "leader": status.leader().map(name),
             "revision": status.revisions().0, "compacted": status.revisions().1,
             "quota": self.config.quota, "pending": self.queue.pending(),
@@ -128,7 +128,8 @@ impl EtcdService {
             json!({
                 "name": member.name, "clients": client_urls(&member),
                 "is_learner": member.is_learner,
-                "is_leader": self.status.leader() == Some(node), "is_here": node == self.config.me,
+                "is_leader": self.status.leader() == Some(node),
+                "is_here": node == self.config.me(),
                 "refusal": refusal.map(Status::message),
                 "report": report.iter().flatten().next().map(|report| json!({
                     "applied": report.raft_applied_index, "last": report.raft_index,
@@ -144,7 +145,7 @@ impl EtcdService {
 
     /// Asks a member for its status, at all its URLs. Returns `None` if it does not answer.
     async fn report_of(&self, node: NodeId, member: &Member) -> Option<Report> {
-        if node == self.config.me {
+        if node == self.config.me() {
             let status = Maintenance::status(self, self.as_member(StatusRequest {}).ok()?).await;
             return Some(status.map(tonic::Response::into_inner));
         }
