@@ -2,8 +2,8 @@
 //!
 //! The scheme of each URL decides, as in etcd. The exception is a certificate that no listener
 //! would use, because all URLs for clients, or all for peers, begin with `http://`. etcd ignores
-//! such a certificate. Earlier versions of Synod use it at every port, so ignoring it would open
-//! an upgraded node to everybody and cut it off from its peers. Every such case gets a warning.
+//! such a certificate. Here, that would open a node which has had TLS to everybody, and cut it off
+//! from its peers. Every such case gets a warning.
 //!
 //! In that case, a port accepts only TLS if it had TLS at the last start, or if `--tls` is given.
 //! So does a client port with a trusted CA, and the peer port of a new node if no founder has an
@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use commands::failure::Failure;
 use node::tls::{Credentials, Tls, TlsFiles};
-use node::{Address, Url};
-use server::{Addresses, Error, NodeKeys, Urls};
+use node::{Address, Error, Url};
+use server::{Addresses, NodeKeys, Urls};
 
 use crate::named::{MemberUrls, Named};
 use crate::tls::{Identity, Side, TlsFlags};
@@ -122,7 +122,7 @@ impl Transport {
             let folder = self.data.join("tls").join(folder);
             let files = TlsFiles::self_signed_for(&folder, hosts(&urls.concat()), years);
             let made = files.and_then(|files| Credentials::load_with(files, side.policy.clone()));
-            made.map(|credentials| Some(Arc::new(credentials))).map_err(|error| fail(error.into()))
+            made.map(|credentials| Some(Arc::new(credentials))).map_err(fail)
         };
         let Urls { advertise_clients, listen_clients, advertise_peers, listen_peers, .. } =
             &self.urls;
@@ -288,9 +288,7 @@ fn read(side: &Side) -> Result<Option<Arc<Credentials>>, Failure> {
                 files.certificate.display()
             )));
         }
-        Identity::Files(files) => {
-            Credentials::load_with(files.clone(), side.policy.clone()).map_err(Error::from)
-        }
+        Identity::Files(files) => Credentials::load_with(files.clone(), side.policy.clone()),
         Identity::Pinned(keys) => keys.credentials(side.policy.ciphers.clone()),
         Identity::None | Identity::SelfSigned(_) => return Ok(None),
     };

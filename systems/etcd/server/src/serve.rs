@@ -9,41 +9,38 @@ use std::time::{Duration, Instant};
 use api::etcd::Header;
 use model::Host;
 use model::order::Order;
-use node::Timing;
 use node::event_loop::{Checkpoints, EventLoop, LoopThread, Network};
+use node::forced::LastUse;
+use node::listeners::{Listener, Ports, Purpose};
 use node::log::Log;
 use node::request_queue::RequestQueue;
+use node::{Error, Event, Timing, lazy_records};
 #[cfg(feature = "all-engines")]
 use protocols_bft::{HotStuff, Pbft};
 use protocols_order::multi_paxos::{self, MultiPaxos};
 use protocols_order::raft::{Leases, Raft, Setup};
 use protocols_order::zab::{self, Zab};
 use replica::{Command, Machine, Membership, Replica, SoleLeader, seat};
+use served::Served;
 #[cfg(feature = "all-engines")]
 use store::byzantine::distrusting;
 #[cfg(feature = "all-engines")]
 use store::etcd::UniformEtcd;
-use store::etcd::{self, Etcd, announce_uniform};
+use store::etcd::{self, Etcd};
 use tokio::runtime::Runtime;
 
 use crate::clients::{self, EtcdService};
 use crate::config::Config;
-use crate::data_folder;
-use crate::error::Error;
-use crate::event::NodeEvent;
-use crate::event_loop::{StoreObserver, copies, setup};
-use crate::folder_keys;
-use crate::forced;
+use crate::event_loop::{StoreObserver, setup};
 #[cfg(feature = "all-engines")]
 use crate::further_orders::{byzantine, viewstamped};
 use crate::open_port::OpenPortWarning;
-use crate::options::Options;
 use crate::order::StoreOrder;
-use crate::ports::Ports;
-use crate::recovery::recover;
+use crate::replay::apply;
 use crate::states::States;
 use crate::status::Status;
 use crate::watches::Watches;
+use crate::{data_folder, folder_keys, forced};
 
 /// The commands that are put into order.
 type Ordered = Command<<Etcd as Machine>::Command>;
@@ -58,11 +55,10 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 /// fails.
 pub fn serve(
     config: Config,
-    options: Options,
-    events: Sender<NodeEvent>,
+    events: Sender<Event>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error> {
-    serve_until(config, options, events, pin!(stop))
+    serve_until(config, events, pin!(stop))
 }
 
 /// Runs a node. This function must not be generic: the event loop and the connections would then be
@@ -70,80 +66,90 @@ pub fn serve(
 #[inline(never)]
 fn serve_until(
     config: Config,
-    options: Options,
-    events: Sender<NodeEvent>,
+    events: Sender<Event>,
     stop: Pin<&mut dyn Future<Output = ()>>,
 ) -> Result<(), Error> {
-    config.check(&options)?;
-    options.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
-    if !options.forces_new_cluster {
-        copies::check_is_no_copy(&config)?;
+    config.check()?;
+    config.keys.iter().try_for_each(|keys| folder_keys::check(&config.data, keys))?;
+    data_folder::prepare(&config).map_err(Error::Log)?;
+    let config = &config;
+    if !config.forces_new_cluster {
+        LastUse::note_usual_start(&config.data)?;
+    } else if config.order == StoreOrder::Zab {
+        forced::take_over(config, &SoleLeader::ZAB, &|| member(config, zab(config)))?;
+    } else {
+        forced::take_over(config, &SoleLeader::RAFT, &|| member(config, raft(config)))?;
     }
-    data_folder::prepare(&config, &options).map_err(Error::Log)?;
-    let order = config.order;
-    match order {
-        StoreOrder::Zab => {
-            forced::prepare(zab(&config, &options), &SoleLeader::ZAB, &config, &options, &events)?
-        }
-        _ => {
-            forced::prepare(raft(&config, &options), &SoleLeader::RAFT, &config, &options, &events)?
-        }
-    }
-    match order {
-        StoreOrder::Raft => run(raft(&config, &options), trusting, config, options, events, stop),
-        StoreOrder::Zab => run(zab(&config, &options), trusting, config, options, events, stop),
+    match config.order {
+        StoreOrder::Raft => run(&|| member(config, raft(config)), config, events, stop),
+        StoreOrder::Zab => run(&|| member(config, zab(config)), config, events, stop),
         StoreOrder::MultiPaxos => {
-            run(multi_paxos(&config, &options), trusting, config, options, events, stop)
+            run(&|| member(config, multi_paxos(config)), config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::Viewstamped => {
-            let order = viewstamped(config.me, config.members.len(), &options);
-            run(order, trusting, config, options, events, stop)
+            let order = viewstamped(config.me(), config.place.members.len(), config.timing);
+            run(&|| member(config, order.clone()), config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::Pbft => {
-            let order = Pbft::new(byzantine(&config, &options)?);
-            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+            let order = Pbft::new(byzantine(config)?);
+            let replica = || distrusting::<_, UniformEtcd>(replica(config, order.clone()));
+            run(&|| Membership::new(setup(config), replica()), config, events, stop)
         }
         #[cfg(feature = "all-engines")]
         StoreOrder::HotStuff => {
-            let order = HotStuff::new(byzantine(&config, &options)?);
-            run(order, distrusting::<_, UniformEtcd>, config, options, events, stop)
+            let order = HotStuff::new(byzantine(config)?);
+            let replica = || distrusting::<_, UniformEtcd>(replica(config, order.clone()));
+            run(&|| Membership::new(setup(config), replica()), config, events, stop)
         }
         #[cfg(not(feature = "all-engines"))]
-        _ => order.check_is_built(),
+        order => order.check_is_built(),
     }
 }
 
-fn raft(config: &Config, options: &Options) -> Raft<Ordered> {
+/// Creates the member of an order that tolerates only crashes.
+fn member<O: Order<Command = Ordered>>(config: &Config, order: O) -> Membership<O, Etcd> {
+    Membership::new(setup(config), replica(config, order))
+}
+
+fn replica<O, M>(config: &Config, order: O) -> Replica<O, M>
+where
+    O: Order<Command = Ordered>,
+    M: Machine<Command = etcd::Command>,
+{
+    Replica::new(seat(config.me()), config.founders(), order).recording_time()
+}
+
+fn raft(config: &Config) -> Raft<Ordered> {
     let mut setup = Setup {
         weight_of: weight,
         has_pre_vote: true,
         leases: if config.uses_leases { Leases::Used } else { Leases::Respected },
         saves_commit: true,
-        election_timeout: options.election_timeout(),
+        election_timeout: config.election_timeout(),
         members: config.founders(),
-        ..Setup::new(seat(config.me), config.members.len())
+        ..Setup::new(seat(config.me()), config.place.members.len())
     };
-    if let Some(timing) = options.timing {
+    if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
     }
     Raft::new(setup)
 }
 
-fn zab(config: &Config, options: &Options) -> Zab<Ordered> {
-    let (me, founders) = (seat(config.me), config.founders());
-    let mut setup = zab::Setup::served(me, founders, weight, options.election_timeout());
-    if let Some(timing) = options.timing {
+fn zab(config: &Config) -> Zab<Ordered> {
+    let (me, founders) = (seat(config.me()), config.founders());
+    let mut setup = zab::Setup::served(me, founders, weight, config.election_timeout());
+    if let Some(timing) = config.timing {
         setup = setup.with_timers(timing.heartbeat_interval(), timing.election_timeout());
     }
     Zab::new(setup)
 }
 
-fn multi_paxos(config: &Config, options: &Options) -> MultiPaxos<Ordered> {
-    let usual = multi_paxos::Setup::new(config.me, config.members.len());
+fn multi_paxos(config: &Config) -> MultiPaxos<Ordered> {
+    let usual = multi_paxos::Setup::new(config.me(), config.place.members.len());
     let mut setup = multi_paxos::Setup { weight_of: weight, ..usual };
-    if let Some(timing) = options.timing {
+    if let Some(timing) = config.timing {
         setup.heartbeat_interval = timing.heartbeat_interval();
         setup.scout_timeout = timing.election_timeout();
     }
@@ -154,18 +160,11 @@ fn weight(command: &Ordered) -> usize {
     Etcd::weight(&command.body)
 }
 
-/// Leaves the replica of an order that tolerates only crashes as it is.
-fn trusting<O: Order<Command = Ordered>>(replica: Replica<O, Etcd>) -> Replica<O, Etcd> {
-    replica
-}
-
-/// Runs a node whose commands are ordered by `order`. `adapt` prepares its new replica.
+/// Runs a node. `new` creates its member before that has read its log.
 fn run<O, M>(
-    order: O,
-    adapt: fn(Replica<O, M>) -> Replica<O, M>,
-    config: Config,
-    options: Options,
-    events: Sender<NodeEvent>,
+    new: &dyn Fn() -> Membership<O, M>,
+    config: &Config,
+    events: Sender<Event>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Error>
 where
@@ -173,37 +172,34 @@ where
     M: Machine<Command = etcd::Command, Query = etcd::Query, Reply = etcd::Reply, Part: Send>,
     M: Borrow<Etcd> + Send,
 {
-    let mut ports = Ports::open(&config, &options.urls)?;
-    let mut shared = config.of_node(&options);
-    shared.timing = options.timing;
-    let open_port = OpenPortWarning::new(&config.tls, &options.peer_access, &ports.peers);
+    let tls = &config.tls;
+    let listeners = config.urls.listeners(tls.clients.is_some(), tls.peers.is_some())?;
+    let mut ports = Ports::open(listeners.clone())?;
+    let shared = config.of_node();
+    let open_port = OpenPortWarning::new(tls, &config.peer_access, &ports.peers);
     let network = Network::new(&shared, std::mem::take(&mut ports.peers))?;
-    let (queue, mut setup) = (network.queue.clone(), setup(&config, &options.urls)?);
-    if config.order.is_byzantine() {
-        setup.founders.iter_mut().chain([&mut setup.own]).for_each(announce_uniform);
-    }
+    let queue = network.queue.clone();
     queue.leave_sampling_to_front();
-    let (replica, log) = recover::<M, O>(order, adapt, Some(&setup), &config, &options, &events)
-        .map_err(Error::Log)?;
-    options.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
-    // The receiver may be gone; ignore the error.
-    let _ = events
-        .send(NodeEvent::Listening { clients: ports.client_address, peers: ports.peer_address });
+    let report = |event| _ = events.send(event); // The receiver may be gone.
+    let check = Membership::check_recovered;
+    let recovered = node::recover_checked(&shared, new, apply, check, lazy_records, report);
+    let (member, log) = recovered.map_err(Error::Log)?;
+    config.keys.iter().try_for_each(|keys| folder_keys::remember(&config.data, keys))?;
+    log_ports(&listeners);
 
     let status = Arc::new(Status::default());
-    let (runtime, start) = (start_runtime()?, start_time(config.order, &options, &log));
-    let checkpoints = Checkpoints::start(replica.machine().size(), shared.checkpoint_bytes)
+    let (runtime, start) = (start_runtime()?, start_time(config, &log));
+    let checkpoints = Checkpoints::start(member.machine().size(), shared.checkpoint_bytes)
         .map_err(Error::System)?;
-    let watches = Arc::new(start_watches(&config, status.clone())?);
+    let watches = Arc::new(start_watches(config, status.clone())?);
     let states = Arc::new(States::default());
     let observe = observe::<M>(watches.clone(), status.clone(), states.clone(), open_port);
-    let observer = Box::new(StoreObserver::new(&config, status.clone(), events, observe));
-    let host = Host::new(config.me, Membership::new(setup, replica));
+    let observer = Box::new(StoreObserver::new(config, status.clone(), events, observe));
+    let host = Host::new(config.me(), member);
     let event_loop =
         EventLoop::new(network, host, log, checkpoints, status.node.clone(), observer, start)?;
     let mut thread = LoopThread::start(move || event_loop.run())?;
-    let service =
-        EtcdService::new(queue.clone(), status, watches, states, config).with_options(options);
+    let service = EtcdService::new(queue.clone(), status, watches, states, config.clone());
     let served = runtime.block_on(async {
         tokio::select! {
             _ = stop => Ok(()),
@@ -216,7 +212,23 @@ where
         thread.ended().await;
         finish_responses(&queue).await;
     });
-    thread.join().map_err(Error::from).and(served).and(stopped)
+    thread.join().and(served).and(stopped)
+}
+
+fn log_ports(listeners: &[Listener]) {
+    let first = |purposes: &[Purpose]| {
+        let listener = listeners.iter().find(|listener| purposes.contains(&listener.purpose));
+        listener.map(|listener| listener.binding.to_string()).unwrap_or_default()
+    };
+    let clients = first(&[Purpose::Clients, Purpose::Grpc]);
+    let peers = first(&[Purpose::Peers]);
+    tracing::info!(
+        event = "listening",
+        pid = std::process::id(),
+        clients,
+        peers,
+        "listening for clients on {clients} and for peers on {peers}"
+    );
 }
 
 /// Delivers the responses that the event loop has left, and fails all other requests.
@@ -263,10 +275,10 @@ fn start_watches(config: &Config, status: Arc<Status>) -> Result<Watches, Error>
 /// The node respects the last leader's lease from this time, too. That is safe, because an earlier
 /// process made all its promises before this one got the lock. No lease relies on the part of a
 /// long timeout that exceeds the usual one, so a node that starts skips it, as etcd does.
-fn start_time(order: StoreOrder, options: &Options, log: &Log) -> Instant {
+fn start_time(config: &Config, log: &Log) -> Instant {
     let (now, promised) = (Instant::now(), Timing::MIN_ELECTION_TIMEOUT);
-    let skipped = options.election_timeout().start - promised;
-    match order {
+    let skipped = config.election_timeout().start - promised;
+    match config.order {
         StoreOrder::Raft | StoreOrder::Zab => now - (now - log.locked_at()).min(promised) - skipped,
         _ => now,
     }

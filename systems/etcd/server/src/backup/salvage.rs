@@ -11,15 +11,15 @@ use protocols_order::zab::{self, Zab};
 use replica::{Command, Record, Replica, seat};
 use store::etcd::{self, Etcd};
 
-use crate::format_1;
-use crate::replay::apply;
+use crate::earlier_formats::log_1;
+use crate::replay::admits;
 
 /// Returns the state after all entries of a log. That includes those which the member did not know
 /// to be committed, because a lost leader may have acknowledged them.
 pub fn read(data: &Path) -> Result<Etcd, String> {
     let owner = log::owner(data).ok_or("the directory has no log")?;
     // A backup has no members, so the founders do not matter.
-    format_1::convert(data, owner, NodeSet::EMPTY).map_err(|why| why.to_string())?;
+    log_1::convert(data, owner, NodeSet::EMPTY).map_err(|why| why.to_string())?;
     let me = seat(NodeId(owner.node));
     match owner.engine.protocol {
         Protocol::Raft => {
@@ -46,7 +46,12 @@ fn replay<O: Order<Command = Command<etcd::Command>>>(
     let mut replica = Replica::<O, Etcd>::new(seat(NodeId(owner.node)), NodeSet::EMPTY, order);
     let opened = Log::open(data, owner, |frame| {
         let records: Vec<_> = postcard::from_bytes(frame).map_err(|why| why.to_string())?;
-        records.into_iter().try_for_each(|record| apply(&mut replica, record))
+        for record in records {
+            if admits(&replica, &record)? {
+                replica.recover(record);
+            }
+        }
+        Ok(())
     });
     opened.map_err(|why| why.to_string())?;
     let last_slot = replica.order().last_slot();
