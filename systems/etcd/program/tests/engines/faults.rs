@@ -94,7 +94,9 @@ async fn a_node_whose_state_differs_refuses_requests_and_the_others_go_on() {
         let folder = data.parent().unwrap();
         let restore = |backup: &[u8], flags: &str| {
             std::fs::write(folder.join("backup.db"), backup).unwrap();
-            let (code, output) = run(folder, &format!("restore backup.db --order pbft {flags}"));
+            // Only states with the same revision can be compared.
+            let line = format!("restore backup.db --order pbft --bump-revision 9 {flags}");
+            let (code, output) = run(folder, &line);
             assert_eq!(code, Some(0), "{output}");
         };
         restore(&backups[0], "--data data");
