@@ -63,7 +63,6 @@ impl Launch<'_> {
         if !self.is_forced {
             node.check_is_no_copy().map_err(|error| Failure::new(error.to_string()))?;
         }
-        node.note_address();
         let exporter = export::start(self.spans)?;
         let log = Log::start(node.place.node, self.log, self.outputs);
         HoldFlag { hold_upgrade: node.config.holds_upgrade }.log();
@@ -74,9 +73,10 @@ impl Launch<'_> {
         let systemd = Systemd::from_environment(with_parent);
         let stop = stop_request(with_parent, systemd.clone())?;
         let (sender, events) = mpsc::channel();
-        let reporter = thread::spawn(move || report(&events, &systemd, needs_leader));
-        let served = serve(sender, stop);
-        _ = reporter.join();
+        let served = thread::scope(|scope| {
+            scope.spawn(move || report(&events, node, &systemd, needs_leader));
+            serve(sender, stop)
+        });
 
         let end = match served {
             Ok(()) => End::Stopped,
@@ -120,7 +120,7 @@ fn stop_request(with_parent: bool, systemd: Systemd) -> Result<StopRequest, Fail
 }
 
 /// Logs the events of the node until it stops, and returns free memory between them.
-fn report(events: &Receiver<Event>, systemd: &Systemd, needs_leader: bool) {
+fn report(events: &Receiver<Event>, node: &PlacedNode, systemd: &Systemd, needs_leader: bool) {
     let mut readiness = Readiness::default();
     readiness.set_has_leader(!needs_leader);
     loop {
@@ -134,7 +134,11 @@ fn report(events: &Receiver<Event>, systemd: &Systemd, needs_leader: bool) {
         };
         event.log();
         match event {
-            Event::Recovered(_) => memory::use_small_pages(),
+            Event::Recovered(_) => {
+                // After a start that has failed, the next one must look for an original again.
+                node.note_address();
+                memory::use_small_pages();
+            }
             Event::Ready => readiness.set_has_state(),
             Event::Leader { leader, .. } => readiness.set_has_leader(leader.is_some()),
             _ => {}

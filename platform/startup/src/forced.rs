@@ -39,6 +39,9 @@ pub fn take_over<P: Served>(config: &Config, force: &Force<P>) -> Result<Takeove
     if let Some(why) = report.decision.obstacle() {
         return Err(refusal(why));
     }
+    if matches!(report.decision, Takeover::Alone) {
+        LastUse::note_takeover(&config.data, report.former.removed_members())?;
+    }
     let Takeover::Commit(changes) = &report.decision else { return Ok(report) };
     if !force.is_isolated {
         check_others_have_stopped(&report, config)?;
@@ -78,9 +81,9 @@ fn check_others_have_stopped(report: &TakeoverReport, config: &Config) -> Result
     let Some((node, applied)) = find_running_member(&report.former, config) else { return Ok(()) };
     let urls = report.former.get(node).map(|member| member.peers.join(",")).unwrap_or_default();
     Err(refusal(&format!(
-        "{node} still runs at {urls}, and has slot {applied}; this node has slot {}. If a majority \
-         is lost for good, stop all members, and use the flag only on the one with the highest \
-         slot",
+        "{node} still runs at {urls}, and has slot (raft index) {applied}; this node has {}. If a \
+         majority is lost for good, stop all members, and use the flag only on the one with the \
+         highest slot",
         report.last_slot
     )))
 }

@@ -217,7 +217,8 @@ where
 
 fn log_ports(listeners: &[Listener]) {
     let first = |purposes: &[Purpose]| {
-        let listener = listeners.iter().find(|listener| purposes.contains(&listener.purpose));
+        let fitting = listeners.iter().filter(|listener| purposes.contains(&listener.purpose));
+        let listener = fitting.min_by_key(|listener| listener.binding.port().is_none());
         listener.map(|listener| listener.binding.to_string()).unwrap_or_default()
     };
     let clients = first(&[Purpose::Clients, Purpose::Grpc]);

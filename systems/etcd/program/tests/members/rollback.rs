@@ -15,7 +15,10 @@ async fn an_older_copy_stops_and_can_be_replaced() {
 
     let mut twin = Node::new("c");
     std::fs::rename(&copy, twin.data()).unwrap();
-    let (code, output) = twin.run(&[&super::node::list([&a, &b, &twin])]);
+    let moved = super::node::list([&a, &b, &twin]);
+    let (code, output) = twin.run(&[&moved, "--force-new-cluster"]);
+    assert!(code == Some(2) && output.contains("still runs"), "{output}");
+    let (code, output) = twin.run(&[&moved]);
     assert!(code == Some(2) && output.contains("is a copy of"), "{output}");
     let (code, output) = twin.run(&[&format!("--initial-advertise-peer-urls={}", c.peer_url())]);
     assert!(code == Some(2) && output.contains("is a copy of"), "{output}");
