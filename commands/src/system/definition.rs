@@ -47,6 +47,8 @@ pub trait System: Args + 'static {
     const SHARED_PORT: Option<(u16, u16)> = None;
     /// The names and versions of its own stored formats, for `--version`.
     const FORMATS: &'static [(&'static str, u64)] = &[];
+    /// Whether its cluster has a [version](served::Version). That needs a stored list of members.
+    const HAS_VERSION: bool = true;
     /// The name of its nodes without a seat, for `--role`, if it can have them. Its process must
     /// then stand on [`OverOrder::role`](super::OverOrder::role), and its questions go to
     /// [`answer_with_workers`](super::answer_with_workers).

@@ -476,6 +476,7 @@ impl<S: System> Serve<S> {
         config.max_silence = self.flags.system.max_silence();
         config.routes = self.route.iter().cloned().collect();
         config.peer_access = self.flags.security.peer_access(&self.flags.system, &config.data);
+        config.has_version = S::HAS_VERSION;
         config.holds_upgrade = self.flags.hold.hold_upgrade;
         config.checkpoint_bytes = self.checkpoint_bytes.unwrap_or(config.checkpoint_bytes);
         let open = |path| Gate::open(path).map_err(|error| file::fail(path, error));

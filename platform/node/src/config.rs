@@ -64,6 +64,8 @@ pub struct Config {
     /// Whether the node writes only what the previous release reads, and keeps the cluster's
     /// [version](served::Version) from rising.
     pub holds_upgrade: bool,
+    /// Whether the process lists the members that are down too. Otherwise it has no version.
+    pub has_version: bool,
     /// The faults that a test injects into this node.
     pub gate: Option<Arc<Gate>>,
 }
@@ -94,6 +96,7 @@ impl Config {
             has_workers: false,
             max_voters: None,
             holds_upgrade: false,
+            has_version: true,
             gate: None,
         }
     }

@@ -56,7 +56,7 @@ impl VersionKeeper {
         }
         let may_lie = matches!(config.engine.protocol, Protocol::Pbft | Protocol::HotStuff);
         Ok(VersionKeeper {
-            core: ClusterVersion::new(stored, config.holds_upgrade),
+            core: ClusterVersion::new(stored, config.holds_upgrade || !config.has_version),
             data: config.data.clone(),
             cluster: config.cluster,
             members_are: if may_lie { Witness::Byzantine } else { Witness::Member },

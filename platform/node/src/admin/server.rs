@@ -188,9 +188,15 @@ impl AdminPort {
 
     async fn snapshot(&self) -> Snapshot {
         let mut snapshot = Snapshot::take(&self.description, &*self.node).await;
-        let help = "The release whose formats the cluster has, as far as this node knows.".into();
-        let value = self.node.status().version().0.into();
-        snapshot.gauges.push(Gauge { name: "cluster_version".into(), help, value });
+        if self.content.config.as_ref().is_some_and(|config| config.has_version) {
+            let help = "The release whose formats the cluster has, as far as this node knows.";
+            let value = self.node.status().version().0.into();
+            snapshot.gauges.push(Gauge {
+                name: "cluster_version".into(),
+                help: help.into(),
+                value,
+            });
+        }
         if self.content.config.as_ref().is_some_and(|config| config.holds_upgrade) {
             let help = "Exists while this node runs with --hold-upgrade.".into();
             snapshot.gauges.push(Gauge { name: "upgrade_held".into(), help, value: 1 });

@@ -55,8 +55,11 @@ impl<P: Served> EventLoop<P> {
         }
         while let Some(news) = self.reported.take_news(&self.environment.peers) {
             if let Connection::Connected(peers) = &news {
+                // The last words of a peer's former program may have come after its disconnection.
+                let mut lasting = self.status.connected();
+                lasting.retain(|peer| peers.contains(peer));
+                self.environment.version.core.keep_connected(&lasting);
                 self.status.set_connected([&peers[..], &[self.host.me()]].concat());
-                self.environment.version.core.keep_connected(peers);
             } else if let Connection::RemovedBy(_) = news {
                 self.status.set_dismissed();
             }

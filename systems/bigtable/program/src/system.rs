@@ -58,6 +58,7 @@ impl System for Bigtable {
         "lost_locks",
     ];
     const NUMBER: u8 = 6;
+    const HAS_VERSION: bool = false;
     const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 8086;
     const SPARE_PORT: Option<u16> = Some(8186);

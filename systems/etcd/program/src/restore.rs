@@ -172,7 +172,9 @@ impl Target {
         // Nodes that restore separately must agree on the revision, so they cannot ask a clock.
         let decides_alone = single_node.is_none_or(|founder| founder.founders == 1);
         if bump > 0 && self.bump_revision.is_none() && decides_alone {
-            bump = bump.max(distance_to_clock(backup.state().revision()));
+            // The backup of a restored cluster is close to the clock, so this must grow too.
+            let least = bump + distance_to_clock(CLOCK_IN_2027);
+            bump = least.max(distance_to_clock(backup.state().revision()));
         }
         if bump > 0 {
             backup.bump_revision(bump).map_err(fail)?;
@@ -264,6 +266,9 @@ impl Target {
         Ok(format!("Start the restored cluster:  {} {flags} --data {data}", command("up")))
     }
 }
+
+/// The revision that stands for the first moment of 2027.
+const CLOCK_IN_2027: i64 = 179_876_160_000_000;
 
 /// Returns the jump that takes a revision to the time of day. It passes the revisions of clusters
 /// that were restored from the same backup before, of which the backup cannot know.

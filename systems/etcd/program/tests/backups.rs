@@ -346,11 +346,20 @@ async fn a_repository_refuses_an_empty_cluster_without_a_journal() {
 
 #[tokio::test]
 async fn a_second_restore_of_a_backup_repeats_no_revision_of_the_first() {
+    let folder = tempfile::tempdir().unwrap();
+    let recent = folder.path().join("recent.db").display().to_string();
+    for line in [
+        "synod restore \"$BACKUP\" --data restored --nodes 1",
+        "synod backup recent.db --data restored/n0",
+    ] {
+        let (code, output) = run(folder.path(), line);
+        assert_eq!(code, 0, "{output}");
+    }
     let mut last = 0;
-    for _ in 0..2 {
+    for backup in ["$BACKUP", "$BACKUP", &recent, &recent] {
         let cluster = Cluster::prepared(1, "raft", |data| {
-            let line = "synod restore \"$BACKUP\" --data data --nodes 1";
-            let (code, output) = run(data.parent().unwrap(), line);
+            let line = format!("synod restore \"{backup}\" --data data --nodes 1");
+            let (code, output) = run(data.parent().unwrap(), &line);
             assert_eq!(code, 0, "{output}");
         });
         let put = log_in(&cluster, "root", "secret").await.put("token", "", None).await.unwrap();

@@ -36,6 +36,7 @@ impl System for Nfs {
     const HAS_LAB: bool = cfg!(feature = "lab");
     const COUNTERS: &'static [&'static str] = &["calls", "lost_writes"];
     const NUMBER: u8 = 10;
+    const HAS_VERSION: bool = false;
     const CONSOLE: node::admin::Profile = console::PROFILE;
     const PORT: u16 = 2049;
     const FORMATS: &[(&str, u64)] = &[("namespace format", gfs_names::FORMAT)];

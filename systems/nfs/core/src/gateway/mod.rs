@@ -87,7 +87,7 @@ pub struct Gateway {
 enum Pending {
     Mount(Mount),
     Task(Box<Task>),
-    /// The check that of the directories above the files of a task.
+    /// The check of the directories above the files of a task.
     Check(Box<Task>),
     /// A block that is read ahead.
     Block,
