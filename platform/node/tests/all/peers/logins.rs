@@ -1,5 +1,6 @@
 //! Members that have no token, and prove the secret of their logins instead.
 
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, thread};
