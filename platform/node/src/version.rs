@@ -99,7 +99,8 @@ impl VersionKeeper {
         if self.holds_upgrade {
             tracing::warn!(
                 event = "version",
-                "--hold-upgrade comes too late: the cluster has version {version}, and cannot go back"
+                "--hold-upgrade comes too late: the cluster has version {version}, and cannot \
+                 go back"
             );
         }
         if self.stored < version {

@@ -51,8 +51,8 @@ impl Credentials {
         Ok(Some(Arc::new(loaded.map_err(|error| error.to_string())?)))
     }
 
-    /// Returns an acceptor that gives each new connection the current content of the files, and tells
-    /// an open one when they have revoked its certificate.
+    /// Returns an acceptor that gives each new connection the current content of the files, and
+    /// tells an open one when they have revoked its certificate.
     pub fn acceptor(self: Arc<Credentials>) -> Acceptor {
         let watcher = self.clone();
         Acceptor::new(move || self.server()).watching(move |chain| {

@@ -164,7 +164,7 @@ pub enum ToAgent {
     Refused(Refusal),
     /// The master says whether a member may be removed.
     Checked(Removal),
-    /// All replicas have synced the bytes. It replaces `Mutated` from format 4 of the chunk table on.
+    /// All replicas have synced the bytes. It replaces `Mutated` from table format 4 on.
     Synced(Receipt),
     /// The master tells a worker the restarts of a lease's chunkservers, just before that lease.
     Restarts(Vec<(NodeId, u64)>),

@@ -48,7 +48,7 @@ pub enum Request {
         scope: Scope,
         /// Whether the result may be outdated, so that no quorum is needed.
         is_stale: bool,
-        /// Whether it reads the marks of deletions, so that those in other directories do not count.
+        /// Whether it reads the marks of deletions, so that other directories do not count.
         has_marks: bool,
     },
     /// Applies all operations or none. The reply is [`Reply::Results`] or [`Reply::Failed`].
