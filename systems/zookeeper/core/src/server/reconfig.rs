@@ -44,8 +44,7 @@ impl<O: Order<Command = Ordered>> Server<O> {
             return Err(Error::BadVersion);
         }
         self.check_quorum(&plan, members, connected)?;
-        // A successor with an older program does not complete the list. In this order, every prefix
-        // leaves a connected majority.
+        // In this order, every prefix of the list leaves a connected majority.
         plan.changes.sort_by_key(|change| match change {
             MemberCall::Remove(number) => {
                 Some((connected.contains(number), *number == self.member.id()))
