@@ -24,18 +24,18 @@ pub(super) fn boot_number(random: u64) -> u64 {
 }
 
 impl Node {
-    /// Answers a probe if it is a greeting. Returns whether it is.
-    pub(super) fn answer_greeting(
-        &self,
+    pub(super) fn answer_probe_or_greeting(
+        &mut self,
         from: NodeId,
+        operation: u64,
         partition: Partition,
+        root: u64,
         out: &mut Out<Self>,
-    ) -> bool {
+    ) {
         match partition {
             FILE_GREETING => out.send(from, FileMessage::Hello.into()),
             BUNDLE_GREETING => out.send(from, BundleMessage::Hello { boot: self.boot }.into()),
-            _ => return false,
+            _ => self.answer_probe(from, operation, partition, root, out),
         }
-        true
     }
 }

@@ -165,9 +165,7 @@ impl Node {
                 self.note_difference(operation, from, out);
             }
             Message::Probe { operation, partition, root } => {
-                if !self.answer_greeting(from, partition, out) {
-                    self.answer_probe(from, operation, partition, root, out);
-                }
+                self.answer_probe_or_greeting(from, operation, partition, root, out);
             }
             Message::Probed { operation, view, offer } => {
                 self.take_probe(operation, from, view, offer.as_deref(), out);
