@@ -220,7 +220,7 @@ impl Sim {
         }
         for protocol in external::all() {
             let shards = others.iter().filter(|reports| reports.first.subject == protocol.name);
-            let lines = shards.map(|reports| crate::print::json_line(reports));
+            let lines = shards.map(crate::print::json_line);
             let lines: Vec<String> = lines.collect::<Result<_, _>>()?;
             if !lines.is_empty() {
                 first = first.and(self.merge_external(protocol, &lines.join("\n")));

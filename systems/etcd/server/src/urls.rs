@@ -53,11 +53,11 @@ impl Urls {
         has_peer_tls: bool,
     ) -> Result<Vec<Listener>, Error> {
         let clients = if self.listen_http.is_empty() { Purpose::Clients } else { Purpose::Grpc };
-        Ok(Listener::list(&[
+        Listener::list(&[
             (&self.listen_clients, clients, has_client_tls),
             (&self.listen_http, Purpose::Http, has_client_tls),
             (&self.listen_metrics, Purpose::Metrics, has_client_tls),
             (&self.listen_peers, Purpose::Peers, has_peer_tls),
-        ])?)
+        ])
     }
 }

@@ -116,12 +116,12 @@ impl NodeKeys {
     /// # Errors
     /// Fails if the key and the certificates do not fit together.
     pub fn credentials(&self, ciphers: Ciphers) -> Result<Credentials, Error> {
-        Ok(Credentials::pinned(self.node, &self.tls_key, self.pins()?, ciphers)?)
+        Credentials::pinned(self.node, &self.tls_key, self.pins()?, ciphers)
     }
 
     /// Returns the certificates of the members.
     pub(crate) fn pins(&self) -> Result<Pins, Error> {
-        Ok(Pins::new(self.members.iter().map(|member| member.certificate.clone()))?)
+        Pins::new(self.members.iter().map(|member| member.certificate.clone()))
     }
 
     /// Returns the keys with which an engine signs, in a cluster with this number.
