@@ -59,7 +59,8 @@ pub struct Job {
     #[arg(long)]
     verbose: bool,
     /// Print the number of the job on a cluster, and do not wait for it
-    #[arg(long)]
+    // The alias is the option of Hadoop Streaming.
+    #[arg(long, visible_alias = "background")]
     detach: bool,
 }
 

@@ -245,7 +245,7 @@ fn jobs_and_the_shuffle_work_over_tls_with_the_token_of_up() {
     let (text, counts) = words(3000, 4);
     folder.write("in", text);
     let words = format!(
-        "-input|in|-output|out|-D|mapred.map.tasks=12|-cluster|{}|-token-file|{}",
+        "-input|in|-output|out|-D|mapred.map.tasks=12|-endpoints|{}|-token-file|{}",
         cluster.endpoint(1),
         token.display()
     );
