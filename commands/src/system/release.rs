@@ -1,6 +1,6 @@
 //! Keeps a node from starting beside a release that is too old, before it converts its directory.
 //!
-//! A running node also [refuses such a peer](node::version), but cannot go back any more by then.
+//! A running node also [refuses such a peer](node::version), but only after that conversion.
 
 use std::path::Path;
 

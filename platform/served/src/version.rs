@@ -44,7 +44,7 @@ impl Display for Version {
     }
 }
 
-/// What a node tells its peers about versions.
+/// The versions that a node reports to its peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Statement {
     /// The release of its program.

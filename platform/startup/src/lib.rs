@@ -1,4 +1,4 @@
-//! What a node of any system does between reading its flags and opening its ports.
+//! The steps that every node takes between reading its flags and opening its ports.
 //!
 //! | step | |
 //! |---|---|

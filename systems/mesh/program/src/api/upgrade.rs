@@ -1,4 +1,4 @@
-//! The refusal of changes that an agent of too old a release would overlook.
+//! Refuses changes while an agent is too old to see them.
 
 use super::reply::Refusal;
 use crate::agent::Running;

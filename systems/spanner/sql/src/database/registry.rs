@@ -35,7 +35,7 @@ pub struct Activity {
     pub query: String,
     /// Whether it was terminated, and is about to end.
     pub is_ending: bool,
-    /// It travels only when it is asked for.
+    /// The index that it is building. Nodes send this only on request.
     #[serde(skip)]
     pub build: Option<IndexBuild>,
 }
